@@ -1,10 +1,10 @@
-//! Failures and notes as plain data, in one file for each area. [`crate::text::error`] has their sentences.
+//! Failures and notes as plain data, in one file for each area. [`crate::text::error`] has their messages.
 
 pub mod action;
 pub mod claim;
 pub mod client;
 pub mod daemon;
-mod files;
+pub mod files;
 pub mod increment;
 pub mod link;
 pub mod note;

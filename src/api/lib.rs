@@ -34,6 +34,7 @@ pub mod links;
 pub mod lookup;
 pub mod machines;
 pub mod memory;
+pub mod message_json;
 pub mod missing_key;
 pub mod names;
 pub mod news;

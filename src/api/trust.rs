@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 use djdns_page::name::Name;
 use serde::{Deserialize, Serialize};
@@ -110,6 +110,6 @@ impl TrustProblem {
 
 impl From<TrustProblem> for Failure {
     fn from(problem: TrustProblem) -> Failure {
-        Failure::refused(problem)
+        Failure::refused(problem.message(&DisplayNames::unnamed()))
     }
 }

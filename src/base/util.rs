@@ -1,11 +1,11 @@
 //! Small helpers that know nothing about pages or nodes.
 
-pub mod advice;
 pub mod backoff;
 pub mod chunks;
 pub mod extensions;
 pub mod folding;
 pub mod memo;
+pub mod message;
 pub mod mutex;
 pub mod octets;
 pub mod opaque;

@@ -8,7 +8,13 @@
 use std::{fmt, str::FromStr};
 
 use data_encoding::BASE32_NOPAD;
-use djdns_base::{id::Id, util::pasted};
+use djdns_base::{
+    id::Id,
+    util::{
+        message::{Message, display_message, message, step},
+        pasted,
+    },
+};
 use djdns_page::name::{Name, NameRefusal};
 
 use super::{Beacon, BeaconRefusal};
@@ -98,17 +104,23 @@ fn parse_invitation(line: &str) -> Result<Invitation, InvitationRefusal> {
     Ok(Invitation { name, page: Id::from_bytes(*page), beacon })
 }
 
-impl fmt::Display for InvitationRefusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+display_message!(InvitationRefusal);
+
+impl InvitationRefusal {
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
         use InvitationRefusal::*;
         match self {
-            Foreign => write!(
-                f,
-                "not an invitation: an invitation begins with `{INVITATION_PREFIX}`. Any member prints one with `djdns invite`"
-            ),
-            Damaged => write!(f, "the invitation is cut off or damaged: copy the whole line again"),
-            Name(cause) => write!(f, "the invitation has an invalid page name: {cause}"),
-            Beacon(cause) => write!(f, "{cause}"),
+            Foreign => {
+                message!("not an invitation: an invitation begins with `{INVITATION_PREFIX}`")
+                    .step(step!("Any member prints one with "["djdns invite"]))
+                    .joined(". ")
+            }
+            Damaged => message!("the invitation is cut off or damaged")
+                .step("copy the whole line again")
+                .joined(": "),
+            Name(cause) => message!("the invitation has an invalid page name: {cause}"),
+            Beacon(cause) => message!("{cause}"),
         }
     }
 }

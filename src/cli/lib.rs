@@ -13,7 +13,7 @@ use std::{ffi::OsString, io::Write, path::PathBuf, process::ExitCode};
 use clap::{ArgAction, ArgMatches, Args, CommandFactory, FromArgMatches, Parser};
 use clap_complete::CompleteEnv;
 use djdns_api::text::truncate_with_length;
-use djdns_base::features::FeatureList;
+use djdns_base::{features::FeatureList, util::message::Message};
 use djdns_client::{ClientError, ErrorKind};
 use djdns_config::directories::DEFAULT_PATHS;
 use djdns_daemon::log_buffer::LogBuffer;
@@ -291,8 +291,11 @@ fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
         Err(error) => {
             print_usage(&error);
             if has_json && error.use_stderr() {
-                let message = error.to_string();
-                let message = message.trim_start_matches("error: ").trim_end();
+                // clap puts a blank line between the error and its help.
+                let text = error.to_string();
+                let text = text.trim_start_matches("error: ").trim_end();
+                let (fact, help) = text.split_once("\n\n").unwrap_or((text, ""));
+                let message = Message::new(fact).cause(help).joined("\n\n");
                 output::print_json_failure(&FailureJson::from(&ClientError::invalid(message)));
             }
             return ExitCode::from(error.exit_code() as u8);
@@ -304,6 +307,9 @@ fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
     output::log_to_stderr(cli.global.verbose, cli.global.quiet, kept);
     if let Err(error) = djdns_os::signals::survive_file_size_limit() {
         tracing::warn!(%error, "djdns will be killed if it writes a file larger than the limit of `ulimit -f`");
+    }
+    if cli.global.json {
+        output::collect_json_warnings();
     }
     let mut context = CommandContext::new(features, &cli.global, &name, recent);
     let is_forbidden = matches!(&cli.command, Command::Feature(command) if hooks::features(features).any(|feature| feature.forbids_side_jobs(command.name())));

@@ -5,16 +5,24 @@
 
 use std::{
     io::{self, ErrorKind, IsTerminal, Write},
+    mem,
     process::{ExitCode, Stdio},
     sync::{
-        LazyLock,
+        LazyLock, Mutex,
         atomic::{AtomicBool, Ordering},
     },
 };
 
 use clap::builder::StyledStr;
 pub use djdns_api::text::plain_text::sanitize;
-use djdns_api::text::{shell_word::shell_quote, truncate_with_length};
+use djdns_api::{
+    message_json::MessageJson,
+    text::{shell_word::shell_quote, truncate_with_length},
+};
+use djdns_base::util::{
+    message::{Message, name_program},
+    mutex::lock,
+};
 use djdns_client::{ClientError, Result, json};
 use djdns_daemon::{log_buffer::LogBuffer, log_output::LogOutput};
 use djdns_node::flow;
@@ -102,14 +110,9 @@ fn terminal_width(stream: &impl TerminalOutput) -> Option<usize> {
     Some(stream.size()?.columns).filter(|columns| *columns > 0)
 }
 
-/// On a terminal, the text is wrapped between words, and its commands name the program as this user's shell finds it.
+/// On a terminal, the text is wrapped between words.
 fn fit_to_terminal(text: &str, stream: &impl TerminalOutput) -> String {
-    let Some(width) = terminal_width(stream) else { return text.to_owned() };
-
-    match &*PROGRAM_OUTSIDE_PATH {
-        Some(program) => wrap(&replace_program_name(text, program), width),
-        None => wrap(text, width),
-    }
+    terminal_width(stream).map_or_else(|| text.to_owned(), |width| wrap(text, width))
 }
 
 /// This program as a word of the shell, if the shell does not find `djdns`. PowerShell would need more than a path.
@@ -121,9 +124,20 @@ static PROGRAM_OUTSIDE_PATH: LazyLock<Option<String>> = LazyLock::new(|| {
     Some(shell_quote(sanitize(program.to_str()?)))
 });
 
-/// Replaces the program's name in the commands that a message quotes.
-fn replace_program_name(text: &str, program: &str) -> String {
-    text.replace("`djdns ", &format!("`{program} "))
+/// The first word of commands in a stream. A terminal gets the program as this user's shell finds it.
+fn program_for(stream: &impl IsTerminal) -> &'static str {
+    let path = stream.is_terminal().then(|| PROGRAM_OUTSIDE_PATH.as_deref()).flatten();
+    path.unwrap_or("djdns")
+}
+
+/// A message as a part of a result on standard output.
+pub fn format_message(message: &Message) -> String {
+    message.to_text_for(program_for(&io::stdout()))
+}
+
+/// Writes a message to standard error, after a label such as "warning: ".
+pub(crate) fn print_message(label: &str, message: &Message) {
+    print_note(&format!("{label}{}", message.to_text_for(program_for(&io::stderr()))));
 }
 
 /// Prints text as it is.
@@ -159,7 +173,33 @@ pub fn print_json<T: Serialize + JsonSchema>(value: &T) -> Result<()> {
     let text = json::to_string(value).map_err(|error| {
         ClientError::refused(format!("cannot write the answer as JSON: {error}"))
     })?;
-    print(&(text + "\n"))
+    print(&(add_warnings(text) + "\n"))
+}
+
+/// The warnings since the last JSON value. `None` without `--json`.
+static JSON_WARNINGS: Mutex<Option<Vec<MessageJson>>> = Mutex::new(None);
+
+/// From now on, warnings are also printed in the next JSON object.
+pub(crate) fn collect_json_warnings() {
+    *lock(&JSON_WARNINGS) = Some(Vec::new());
+}
+
+pub(crate) fn keep_json_warning(warning: &Message) {
+    if let Some(warnings) = lock(&JSON_WARNINGS).as_mut() {
+        warnings.push(warning.into());
+    }
+}
+
+/// Gives an encoded object the field `warnings`, if there are any. Other values have no place for it.
+fn add_warnings(value: String) -> String {
+    let warnings = lock(&JSON_WARNINGS).as_mut().map_or_default(mem::take);
+    match (value.strip_suffix('}'), json::to_string(&warnings)) {
+        (Some(fields), Ok(list)) if !warnings.is_empty() => {
+            let comma = if fields == "{" { "" } else { "," };
+            format!(r#"{fields}{comma}"warnings":{list}}}"#)
+        }
+        _ => value,
+    }
 }
 
 /// The JSON view of each value.
@@ -236,7 +276,7 @@ fn write_through_pager(write: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) 
 /// Writes a command's error to standard error, and returns the exit code.
 pub(crate) fn report_error(error: &ClientError) -> ExitCode {
     if error.kind() != djdns_client::ErrorKind::Cancelled {
-        print_error(&error.to_string());
+        print_message("djdns: ", &describe_error(error));
     }
     ExitCode::from(exit_code(error))
 }
@@ -252,14 +292,9 @@ pub(crate) fn exit_code(error: &ClientError) -> u8 {
     }
 }
 
-/// Writes an error message with the program's name.
-fn print_error(message: &str) {
-    // A closed standard error cannot be reported anywhere.
-    let _ = writeln!(
-        io::stderr(),
-        "{}",
-        format_for_stderr(&format!("djdns: {}", shorten_long_words(message)))
-    );
+/// The message of an error, without the bulk of a huge argument.
+pub(crate) fn describe_error(error: &ClientError) -> Message {
+    error.message().map_texts(&shorten_long_words)
 }
 
 /// Prints the JSON of a failure, unless the command has printed a result.
@@ -271,7 +306,7 @@ pub(crate) fn print_json_failure(failure: &(impl Serialize + JsonSchema)) {
 }
 
 /// A message may repeat a huge argument. Paths and invitations are shorter than [`WORD_BYTES_MAX`].
-pub(crate) fn shorten_long_words(message: &str) -> String {
+fn shorten_long_words(message: &str) -> String {
     let cut = |word: &str| match word.len() > WORD_BYTES_MAX {
         true => {
             truncate_with_length(word.trim_end().to_owned(), 40) + &word[word.trim_end().len()..]
@@ -286,20 +321,14 @@ const WORD_BYTES_MAX: usize = 4096;
 
 /// Writes a remark to standard error.
 pub(crate) fn print_note(message: &str) {
-    let _ = writeln!(io::stderr(), "{}", format_for_stderr(message));
+    // A closed standard error cannot be reported anywhere.
+    let _ = writeln!(io::stderr(), "{}", fit_to_terminal(&sanitize(message), &io::stderr()));
 }
 
 /// Writes a command to standard error in one line, however narrow the terminal is.
 pub(crate) fn print_command(line: &str) {
-    let line = match (line.strip_prefix("djdns "), &*PROGRAM_OUTSIDE_PATH) {
-        (Some(rest), Some(program)) if io::stderr().is_terminal() => &format!("{program} {rest}"),
-        _ => line,
-    };
-    let _ = writeln!(io::stderr(), "{}", sanitize(line));
-}
-
-fn format_for_stderr(message: &str) -> String {
-    fit_to_terminal(&sanitize(message), &io::stderr())
+    let line = name_program(line, program_for(&io::stderr()));
+    let _ = writeln!(io::stderr(), "{}", sanitize(&line));
 }
 
 /// The log filter for `-v` and `djdns logs`. Of h2 and hickory only errors: a client that resets its requests or sends

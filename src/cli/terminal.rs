@@ -5,8 +5,8 @@ use std::{
     sync::Mutex,
 };
 
-use djdns_base::util::mutex::lock;
-use djdns_client::{ClientError, Passphrase, Result, Ui};
+use djdns_base::util::{message::Message, mutex::lock};
+use djdns_client::{ClientError, NoteKind, Passphrase, Result, Ui};
 use djdns_os::limits::PROMPT_BYTES_MAX;
 
 use super::{
@@ -53,6 +53,15 @@ impl Ui for TerminalUi {
     fn note(&self, message: &str) {
         if !self.quiet {
             output::print_note(message);
+        }
+    }
+
+    fn show(&self, kind: NoteKind, message: &Message) {
+        if kind == NoteKind::Warning {
+            output::keep_json_warning(message);
+        }
+        if !self.quiet {
+            output::print_message(kind.label(), message);
         }
     }
 

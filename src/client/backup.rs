@@ -269,7 +269,10 @@ fn describe_machine(client: &mut Client, dir: &Path) -> OldMachineSetup {
         {
             Ok(has_https) => had_https = has_https,
             Err(error) => {
-                client.warn(format!("the backup is made without the daemon's help: {error}"));
+                client.warn(
+                    message!("the backup is made without the daemon's help: ")
+                        .because(error.message()),
+                );
             }
         }
     }

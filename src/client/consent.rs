@@ -5,23 +5,29 @@
 
 use std::{fmt::Display, sync::atomic::Ordering};
 
-use djdns_base::util::mutex::lock;
+use djdns_base::util::{
+    message::{Message, Step, ToMessage, message, step},
+    mutex::lock,
+};
 
-use super::{Client, ClientError, QuestionKind, Result};
+use super::{
+    Client, ClientError, QuestionKind, Result,
+    ui::{Silent, Ui},
+};
 
 /// What a step can lose or expose, in words for the user.
 pub struct Risk {
-    facts: String,
+    facts: Message,
     question: String,
     option: &'static str,
 }
 
 impl Risk {
-    /// The first line of `facts` says what is at stake. Further lines have details, and a safer way if there is one.
+    /// The fact of `facts` says what is at stake. Its causes have details, and its steps a safer way if there is one.
     ///
     /// The console recognises an answer by its `question`, so two risks of one action need different questions.
-    pub fn new(facts: impl Display, question: impl Display) -> Risk {
-        Risk { facts: facts.to_string(), question: question.to_string(), option: "--yes" }
+    pub fn new(facts: impl ToMessage, question: impl Display) -> Risk {
+        Risk { facts: facts.to_message(), question: question.to_string(), option: "--yes" }
     }
 
     /// Names the option that gives consent, for a command in which that is not `--yes`.
@@ -50,17 +56,23 @@ impl Client {
             *lock(&deferred.open_question) = Some(question.clone());
             facts.clone()
         } else if !self.ui().can_confirm() {
-            let way = match *option {
-                "--replace" => self.ui().how_to_replace().to_owned(),
-                option => format!("add {option}"),
-            };
-            format!("{facts}\nNothing was changed. To go on anyway, {way}")
-        } else if self.confirm(&format!("{facts}\n{question}"))? {
+            let anyway = Step::from("To go on anyway, ").and(self.describe_consent_option(option));
+            facts.clone().cause("Nothing was changed").step(anyway).joined(". ")
+        } else if self.confirm(&format!("{}\n{question}", facts.to_text()))? {
             return Ok(());
         } else {
-            "nothing was changed".to_owned()
+            message!("nothing was changed")
         };
-        Err(ClientError::NoConsent { message })
+        Err(ClientError::explained(message, |message| ClientError::NoConsent { message }))
+    }
+
+    fn describe_consent_option(&self, option: &str) -> Step {
+        // A program with its own `Ui` may have another way than the option.
+        let own_way = self.ui().how_to_replace();
+        if option == "--replace" && own_way != Silent.how_to_replace() {
+            return own_way.into();
+        }
+        step!("add " {"{option}"})
     }
 
     /// Whether [`Client::offer`] reaches a person, at a terminal or in the console.
@@ -72,9 +84,10 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError::NoConsent`] in the console, until the user has answered.
-    pub(crate) fn offer(&self, facts: &str, question: &str) -> Result<bool> {
+    pub(crate) fn offer(&self, facts: impl ToMessage, question: &str) -> Result<bool> {
+        let facts = facts.to_message();
         let Some(deferred) = &self.deferred_consent else {
-            return self.confirm(&format!("{facts}\n{question}"));
+            return self.confirm(&format!("{}\n{question}", facts.to_text()));
         };
         if deferred.declined.iter().any(|declined| declined == question) {
             return Ok(false);
@@ -89,7 +102,7 @@ impl Client {
     pub(crate) fn has_consent(&self, risk: &Risk, is_given: bool) -> Result<bool> {
         match self.require_consent(risk, is_given) {
             Ok(()) => Ok(true),
-            Err(ClientError::NoConsent { .. }) => {
+            Err(error) if matches!(error.variant(), ClientError::NoConsent { .. }) => {
                 if let Some(deferred) = &self.deferred_consent {
                     *lock(&deferred.open_question) = None;
                 }
@@ -103,7 +116,7 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{DeferredConsent, Options, OutputMode, Ui};
+    use crate::{DeferredConsent, Options, OutputMode};
 
     /// A user at a terminal, who always gives this reply.
     struct User(bool);

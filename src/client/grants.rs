@@ -221,9 +221,11 @@ impl Client {
 
                 let ended =
                     self.revoke_grants_with_key(&grants, Some(key), &ProposeOptions::default());
-                let lacks_slots = ended
-                    .iter()
-                    .any(|ended| matches!(ended.outcome, Err(ClientError::NoFreeSlot { .. })));
+                let lacks_slots = ended.iter().any(|ended| {
+                    ended.outcome.as_ref().is_err_and(|error| {
+                        matches!(error.variant(), ClientError::NoFreeSlot { .. })
+                    })
+                });
                 // Only the members of a subpage can end her vote there.
                 results.extend(ended.into_iter().filter(|ended| {
                     !matches!(ended.outcome, Err(ClientError::NotParticipant { .. }))

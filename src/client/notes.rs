@@ -10,7 +10,7 @@ use djdns_api::{
     report::PageReport,
     text::error::note::describe,
 };
-use djdns_base::{key::PublicKey, util::people::DisplayWithNames};
+use djdns_base::{key::PublicKey, util::message::Message};
 
 use super::{
     Client, MemberMachines,
@@ -28,12 +28,12 @@ impl Client {
         if note.is_warning() { self.warn_with_remedy(advice) } else { self.show_note(advice) }
     }
 
-    /// The text of a note about the owner of a name.
-    pub(crate) fn format_owner_note(&self, note: &OwnerNote) -> String {
+    /// The message of a note about the owner of a name.
+    pub(crate) fn format_owner_note(&self, note: &OwnerNote) -> Message {
         if self.ui().names_owners() {
-            note.to_string_with_names(KeyNames::load(&mut self.new_sharing_connection()).people())
+            note.message_with_names(KeyNames::load(&mut self.new_sharing_connection()).people())
         } else {
-            note.to_string()
+            note.message()
         }
     }
 

@@ -2,7 +2,7 @@
 
 use djdns_api::{
     control::calls,
-    error::page::PageError,
+    error::page::NO_SUCH_PAGE,
     timeline::{ProposalCard, ProposalPlace},
 };
 use djdns_base::id::Id;
@@ -63,9 +63,7 @@ impl Client {
         }
 
         // A page that is awaited, damaged or a light copy keeps its precedence too.
-        let unknown = PageError::Unknown { selector: page.to_owned() }.to_string();
-        let is_unknown =
-            |error: ClientError| error.to_string().lines().next() == unknown.lines().next();
+        let is_unknown = |error: ClientError| error.message().code() == Some(NO_SUCH_PAGE);
         if !self.page_name(page).is_err_and(is_unknown) {
             return Ok(None);
         }

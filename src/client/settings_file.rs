@@ -146,7 +146,7 @@ impl SettingsFile {
             return Ok(());
         }
 
-        let command = (!self.is_shared).then(|| permissions::private_command(&self.path));
+        let command = (!self.is_shared).then(|| permissions::private_step(&self.path).to_text());
         Err(ClientError::refused(describe_exposed_password(owner, &self.path, command.as_deref())))
     }
 

@@ -395,7 +395,10 @@ pub(super) fn no_free_slot_error(
     draft: &Draft,
 ) -> Result<ClientError> {
     let full = describe_exhausted_slots(page, draft, &client.page_info(page)?);
-    Ok(ClientError::NoFreeSlot { slots: full.slots, message: full.to_string() })
+    Ok(ClientError::explained(full.message(), |message| ClientError::NoFreeSlot {
+        slots: full.slots,
+        message,
+    }))
 }
 
 fn describe_exhausted_slots(page: &str, draft: &Draft, info: &PageReport) -> ExhaustedSlots {

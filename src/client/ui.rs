@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use djdns_base::util::advice::Advice;
+use djdns_base::util::message::Message;
 use zeroize::Zeroizing;
 
 use super::error::{ClientError, Result};
@@ -74,8 +74,18 @@ pub trait Ui: Send + Sync {
 
     /// Receives a warning as what happened, and its cause and remedy. By default, passes both to [`Ui::note_of_kind`] as lines.
     fn warning(&self, fact: &str, remedy: &str) {
-        let advice = Advice::new(fact.to_owned(), remedy.to_owned());
-        self.note_of_kind(NoteKind::Warning, &advice.to_string());
+        self.note_of_kind(NoteKind::Warning, &Message::new(fact).cause(remedy).to_text());
+    }
+
+    /// Receives every note with its steps. By default, passes its text to [`Ui::warning`] or [`Ui::note_of_kind`].
+    #[doc(hidden)]
+    fn show(&self, kind: NoteKind, message: &Message) {
+        let remedy = message.remedy_text();
+        if kind == NoteKind::Warning && !remedy.is_empty() {
+            self.warning(&message.fact, &remedy);
+        } else {
+            self.note_of_kind(kind, &message.to_text());
+        }
     }
 
     /// Whether notes call the owner of a name as the user knows that person. By default they have the first letters of the key.

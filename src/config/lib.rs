@@ -70,7 +70,7 @@ pub mod variables;
 pub mod watch;
 pub mod web;
 
-use djdns_base::util::text_file;
+use djdns_base::util::{message::Message, text_file};
 use djdns_diagnostics::{settings::ConfigFault, upstream::Reason};
 use djdns_dns::{Upstream, access::Prefix, transfer::Rules, upstream::UpstreamOrder};
 use djdns_os::platform::Platform;
@@ -187,6 +187,12 @@ pub enum ConfigError {
     Wrong { file: PathBuf, line: usize, message: String },
     WrongVariable { name: String, message: String },
     NoHome(&'static str, &'static str),
+}
+
+impl ConfigError {
+    pub fn message(&self) -> Message {
+        ConfigFault::from(self).message()
+    }
 }
 
 impl From<&ConfigError> for ConfigFault {

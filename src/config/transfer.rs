@@ -75,7 +75,7 @@ pub enum TransferError {
         "other users can read the secret file {0} of [transfer]{mode}\n\
              Run {command}. If the secret may have been read, create a new secret",
         mode = permissions::mode_note(*.1),
-        command = permissions::private_command(.0)
+        command = permissions::private_step(.0).to_text()
     )]
     Exposed(PathBuf, u32),
     #[error(
@@ -226,7 +226,7 @@ mod tests {
         let good = data_encoding::BASE64.encode(&[7; 32]);
         check(&good, false, None);
         check(&format!("{good}\n"), false, None);
-        check(&good, true, Some(&permissions::private_command(&secret)));
+        check(&good, true, Some(&permissions::private_step(&secret).to_text()));
         check("no secret!", false, Some("is not valid base64"));
         check("", false, Some("mirror.key"));
         check(&data_encoding::BASE64.encode(&[7; 15]), false, Some("15"));

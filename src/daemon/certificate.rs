@@ -34,7 +34,7 @@ use djdns_dns::{Places, Tls, encrypted::TlsError};
 use djdns_os::{
     crypto_provider::crypto_provider,
     pending_file::{CreateFileFn, PendingFile},
-    permissions::{create_private, create_public, exposed_mode, private_command},
+    permissions::{create_private, create_public, exposed_mode, private_step},
 };
 use rustls::{
     CertificateError, Error, InconsistentKeys, RootCertStore,
@@ -83,7 +83,7 @@ pub enum CertificateFault {
         "other users can read the key {0}\n\
              Run {command}.\n\
              If the key may have been read, remove it and {SELF_SIGNED_FILE}. Clients must then trust the new certificate",
-        command = private_command(.0)
+        command = private_step(.0).to_text()
     )]
     Open(PathBuf),
     #[error(

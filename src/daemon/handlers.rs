@@ -2,7 +2,9 @@
 //!
 //! A report that needs only pages takes a [`Node`]. A report that also needs sockets or peers takes an `Api`.
 
-use djdns_api::{error::daemon::DaemonError, failure::Failure, report::peers::PEERS_OFF_MESSAGE};
+use djdns_api::{
+    error::daemon::DaemonError, failure::Failure, text::error::peer::describe_peers_off,
+};
 use djdns_node::Node;
 use djdns_peers::PeersService;
 
@@ -135,7 +137,7 @@ impl<'a> Api<'a> {
 
     /// The peers of the running daemon.
     fn require_peers(self) -> Result<&'a PeersService, Failure> {
-        self.require_daemon()?.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
+        self.require_daemon()?.peers().ok_or_else(|| Failure::unreachable(describe_peers_off()))
     }
 }
 

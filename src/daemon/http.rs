@@ -10,16 +10,10 @@ use std::{
 use anyhow::bail;
 use arc_swap::ArcSwap;
 use djdns_api::{
-    control::socket_path,
-    problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
-    report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
-    text::problem::{describe_health_without_ids, listed_problems, summarize_health},
+    failure::Failure,
+    problem::{BindFailure, DaemonProblem, Problem},
 };
-use djdns_base::{
-    key::PublicKey,
-    time::Timestamp,
-    util::people::{DisplayNames, DisplayWithNames},
-};
+use djdns_base::util::message::{message, step};
 use djdns_config::door::HttpListen;
 use djdns_diagnostics::secondary::SecondaryState;
 use djdns_dns::Access;
@@ -62,11 +56,10 @@ pub(crate) fn bind(
 ) -> anyhow::Result<Option<Http>> {
     let Some(address) = listen.address() else { return Ok(None) };
     if !access.covers(address) {
-        bail!(
-            "other machines can reach HTTP on {address}\n\
-             List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
-             127.0.0.1 or [::1] with --http"
-        );
+        bail!(Failure::refused(message!("other machines can reach HTTP on {address}").step(step!(
+            "List the allowed clients in the configuration, as in `allow = [\"192.0.2.0/24\"]`, or choose \
+             127.0.0.1 or [::1] with " {"--http"}
+        ))));
     }
     let failed = |error| DaemonProblem::NoHttp(BindFailure::for_tcp(address, &error)).into();
     Ok(Http::bind(address).map_err(|error| problems.push(failed(error))).ok())

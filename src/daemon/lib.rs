@@ -17,6 +17,7 @@ use std::{
 use anyhow::Context;
 use djdns_api::{
     control::{server, server::Session},
+    failure::Failure,
     problem::{DaemonProblem, Problem, ProblemArea},
     status::NodeStatus,
     text::{
@@ -314,7 +315,7 @@ pub fn serve_until_shutdown(
                 request = signals.next() => request,
                 () = dir_replaced.notified() => {
                     // A failure makes a service manager start the daemon again, on the directory that is there now.
-                    outcome = Err(anyhow::anyhow!(describe_replaced_data_dir(node.data_dir())));
+                    outcome = Err(Failure::refused(describe_replaced_data_dir(node.data_dir())).into());
                     break;
                 }
             };

@@ -7,13 +7,17 @@ use std::{
     net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
 };
 
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use djdns_api::{
     error::daemon::DaemonError,
+    failure::Failure,
     problem::{BindFailure, BindReason, Problem, ProblemKind},
     text::problem::format_for_startup,
 };
-use djdns_base::features::FeatureList;
+use djdns_base::{
+    features::FeatureList,
+    util::message::{Step, message, step},
+};
 use djdns_config::peers::PeerListen;
 use djdns_dns::{Access, EncryptedListeners, ListenError, Listeners, is_present};
 use djdns_http::Http;
@@ -99,7 +103,7 @@ pub fn about_rights(error: anyhow::Error) -> anyhow::Error {
     if !privileges::CAN_RESTRICT_ROOT || !privileges::is_root() || !error.chain().any(is_denied) {
         return error;
     }
-    error.context(DaemonError::DeniedAsRoot)
+    error.context(Failure::from(DaemonError::DeniedAsRoot))
 }
 
 impl BoundSockets {
@@ -256,14 +260,13 @@ fn other_server_failure(address: SocketAddr) -> BindFailure {
 /// Binds these addresses, and explains a conflict.
 fn bind(addresses: &[SocketAddr]) -> anyhow::Result<Listeners> {
     Listeners::bind(addresses).map_err(|error| match &error {
-        ListenError::Taken { holder: Some(holder), .. } if holder.name == "systemd" => anyhow!(
-            "{error}, for a service that it starts on demand\n\
-             A socket unit listens on that address or on all addresses (`systemctl list-sockets`)\n\
-             Set the address in one place only: in the socket unit or in `dns`"
-        ),
-        ListenError::Taken { .. } => {
-            anyhow!("{error}. Stop that program, or choose another address or port with --dns")
-        }
+        ListenError::Taken { holder: Some(holder), .. } if holder.name == "systemd" => Failure::refused(
+            message!("{error}, for a service that it starts on demand")
+                .step(step!("A socket unit listens on that address or on all addresses (" ["systemctl list-sockets"] ")"))
+                .step("Set the address in one place only: in the socket unit or in `dns`"),
+        )
+        .into(),
+        ListenError::Taken { .. } => address_taken_error(&error, step!({"--dns"})),
         _ => error.into(),
     })
 }
@@ -273,12 +276,19 @@ fn bind_encrypted(options: &ServeOptions, access: &Access) -> anyhow::Result<Enc
     let places: Vec<SocketAddr> = options.encrypted.all().collect();
     access.check(&places)?;
     EncryptedListeners::bind(&options.encrypted).map_err(|error| match error {
-        ListenError::Taken { .. } => anyhow!(
-            "{error}. Stop that program, or choose another address or port with --dot, --doh or \
-             --doq"
-        ),
+        ListenError::Taken { .. } => {
+            address_taken_error(&error, step!({"--dot"} ", " {"--doh"} " or " {"--doq"}))
+        }
         error => error.into(),
     })
+}
+
+/// `options` are the options that set the address.
+fn address_taken_error(error: &ListenError, options: Step) -> anyhow::Error {
+    let remedy =
+        Step::from("Stop that program, or choose another address or port with ").and(options);
+    Failure::refused(message!("{error}").step(remedy).joined(". ").with_code("address-in-use"))
+        .into()
 }
 
 /// Says how to run djdns without root.

@@ -28,7 +28,7 @@ impl From<WriteError> for ClientError {
     fn from(error: WriteError) -> ClientError {
         match error {
             WriteError::Store(error) => anyhow::Error::from(error).into(),
-            WriteError::Content(error) => ClientError::refused(error),
+            WriteError::Content(error) => ClientError::refused(error.message()),
         }
     }
 }

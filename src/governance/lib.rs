@@ -95,7 +95,7 @@ use node_power::SeatsByNode;
 use operation::Register;
 pub use queries::RatifiedSets;
 pub use ratification::{Fault, State};
-pub(crate) use roster::RosterChangeRefusal;
+pub use roster::RosterChangeRefusal;
 use statement::Statement;
 
 /// Why a statement is not admitted to a page.

@@ -1,4 +1,4 @@
-//! Says why a page refuses a statement or a petition.
+//! Says why a page refuses a statement or a petition. These are facts: `api` adds the steps for its own user.
 
 use std::fmt::{self, Display, Formatter};
 
@@ -34,16 +34,15 @@ impl DisplayWithNames for Refusal {
                 f,
                 "it is based on seal {seal}, which is unknown here or more than 30 days old"
             ),
-            PastVersion(version) => write!(
-                f,
-                "the change is based on version {version}, which is no longer the newest\nPropose the change again"
-            ),
+            PastVersion(version) => {
+                write!(f, "the change is based on version {version}, which is no longer the newest")
+            }
             Closed(operation, outcome) => write!(f, "operation {operation} is closed: {outcome}"),
             Entry(cause) => write!(f, "invalid change: {cause}"),
             Roster(cause) => write!(f, "invalid change: {}", cause.to_string_with_names(people)),
             JoinedLater(key) => write!(
                 f,
-                "{} joined the page after the seal that the change is based on\nPropose the change again",
+                "{} joined the page after the seal that the change is based on",
                 people.person(key)
             ),
             SlotOutOfRange { slot, max } => {
@@ -64,11 +63,9 @@ impl DisplayWithNames for Refusal {
                 f,
                 "{WAITING_BALLOTS_PER_VOTER_MAX} votes of this voter are already waiting for unknown operations"
             ),
-            UnknownDelegate(key) => write!(
-                f,
-                "delegate {} is not a participant of this page\n`djdns page participants PAGE` lists the participants",
-                people.person(key)
-            ),
+            UnknownDelegate(key) => {
+                write!(f, "delegate {} is not a participant of this page", people.person(key))
+            }
             BeforeJoining => {
                 write!(f, "the statement was signed before its author left and rejoined this page")
             }
@@ -89,11 +86,9 @@ impl DisplayWithNames for RosterChangeRefusal {
         use RosterChangeRefusal::*;
         match self {
             TakesPart(key) => write!(f, "{} is already a participant", people.person(key)),
-            TakesNoPart(key) => write!(
-                f,
-                "{} is not a participant of this page\n`djdns page participants PAGE` lists the participants",
-                people.person(key)
-            ),
+            TakesNoPart(key) => {
+                write!(f, "{} is not a participant of this page", people.person(key))
+            }
             Key(cause) => write!(f, "{cause}"),
             Roster(cause) => write!(f, "the resulting roster is not valid: {cause}"),
             Parameters(cause) => write!(f, "the resulting parameters are not valid: {cause}"),
@@ -113,10 +108,9 @@ impl Display for PetitionRefusal {
                 write!(f, "{bytes} bytes of text are more than {REASON_BYTES_MAX}: shorten it")
             }
             OtherPage(page) => write!(f, "it is for page {page}, not this one"),
-            Participant(key) => write!(
-                f,
-                "{key} is a participant of this page, and participants propose changes: see `djdns propose`"
-            ),
+            Participant(key) => {
+                write!(f, "{key} is a participant of this page, and participants propose changes")
+            }
             NotParticipant(key) => write!(
                 f,
                 "{key} is not a participant of this page, and only participants can refuse a petition"
@@ -131,7 +125,7 @@ impl Display for InboxRefusal {
         use InboxRefusal::*;
         match self {
             Known(state) => {
-                write!(f, "this request is already known, and {state}: see `djdns request status`")
+                write!(f, "this request is already known, and {state}")
             }
             KeyQuota => write!(
                 f,

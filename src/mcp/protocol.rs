@@ -5,7 +5,10 @@
 
 use serde_json::{Map, Value, json};
 
-use crate::limits::{MCP_BATCH_MAX, MCP_LINE_BYTES_MAX};
+use crate::{
+    limits::{MCP_BATCH_MAX, MCP_LINE_BYTES_MAX},
+    tools::ToolFailure,
+};
 
 /// The revisions that this server speaks, newest first. All but the first begin with `initialize`.
 const REVISIONS: [&str; 5] = ["2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"];
@@ -174,7 +177,7 @@ impl ResponseBuilder {
     pub(crate) fn tool_call_response(
         &self,
         tool: &str,
-        result: Option<Result<Value, String>>,
+        result: Option<Result<Value, ToolFailure>>,
     ) -> Value {
         let content = |text: String| json!([{ "type": "text", "text": text }]);
         match result {
@@ -183,9 +186,11 @@ impl ResponseBuilder {
                 "structuredContent": value,
                 "isError": false,
             })),
-            Some(Err(why)) => {
-                self.result_response(json!({ "content": content(why), "isError": true }))
-            }
+            Some(Err(ToolFailure { text, data })) => self.result_response(json!({
+                "content": content(text),
+                "structuredContent": { "error": data },
+                "isError": true,
+            })),
             None => self.error_response(INVALID_PARAMS, &format!("there is no tool `{tool}`")),
         }
     }

@@ -5,9 +5,13 @@ mod records;
 
 use std::sync::{Arc, Mutex};
 
-use djdns_api::text::plain_text::is_bidi_control;
-use djdns_base::{id::Id, key::SecretKey, util::mutex::lock};
-use djdns_client::{Client, ClientError, Result, Ui, session::ClientFactory};
+use djdns_api::{message_json::MessageJson, text::plain_text::is_bidi_control};
+use djdns_base::{
+    id::Id,
+    key::SecretKey,
+    util::{message::Message, mutex::lock},
+};
+use djdns_client::{Client, ClientError, NoteKind, Result, Ui, session::ClientFactory};
 use serde_json::{Map, Value, json};
 
 /// The tools, and what the user allows them.
@@ -103,12 +107,43 @@ impl<'a> ToolCall<'a> {
 }
 
 /// Collects the client's warnings for the result.
-struct WarningCollector(Arc<Mutex<Vec<String>>>);
+struct WarningCollector(Arc<Mutex<Vec<(NoteKind, Message)>>>);
 
 impl Ui for WarningCollector {
     fn note(&self, message: &str) {
-        lock(&self.0).push(message.to_owned());
+        self.show(NoteKind::Detail, &message.into());
     }
+
+    fn show(&self, kind: NoteKind, message: &Message) {
+        lock(&self.0).push((kind, message.clone()));
+    }
+}
+
+/// A failed call of a tool.
+pub(crate) struct ToolFailure {
+    pub text: String,
+    /// The code, the fact, the cause and the steps.
+    pub data: Value,
+}
+
+impl From<ClientError> for ToolFailure {
+    fn from(error: ClientError) -> ToolFailure {
+        let message = error.message().map_texts(&reveal_hidden_chars);
+        ToolFailure {
+            text: message.to_text(),
+            data: json!(MessageJson::for_error(&error, &message)),
+        }
+    }
+}
+
+/// The notes of a call as text, and those that are warnings also as data. Both can quote other people.
+fn describe_notes(notes: &[(NoteKind, Message)]) -> Value {
+    let texts = notes.iter().map(|(kind, note)| format!("{}{}", kind.label(), note.to_text()));
+    let warnings = notes.iter().filter(|(kind, _)| *kind == NoteKind::Warning);
+    json!({
+        "untrusted": Vec::from_iter(texts),
+        "untrusted_parts": Vec::from_iter(warnings.map(|(_, warning)| MessageJson::from(warning))),
+    })
 }
 
 impl Toolbox {
@@ -131,18 +166,18 @@ impl Toolbox {
         name: &str,
         arguments: &Map<String, Value>,
         may_wait: &dyn Fn() -> bool,
-    ) -> Option<std::result::Result<Value, String>> {
+    ) -> Option<Result<Value, ToolFailure>> {
         let tool = self.tools().find(|tool| tool.name == name)?;
         let arguments = &tool.normalize_arguments(arguments.clone());
-        let notes: Arc<Mutex<Vec<String>>> = Arc::default();
+        let notes = Arc::new(Mutex::new(Vec::new()));
         // Without a daemon a client locks the data directory, so it lives for one call.
         let client = self.clients.create().with_ui(WarningCollector(notes.clone()));
         let mut call = ToolCall { client, toolbox: self, arguments, may_wait };
         let result = tool.validate_arguments(arguments).and_then(|()| (tool.run)(&mut call));
         let notes = lock(&notes).clone();
-        Some(result.map_err(|error| reveal_hidden_chars(&error.to_string())).map(|mut value| {
+        Some(result.map_err(ToolFailure::from).map(|mut value| {
             if !notes.is_empty() {
-                value["warnings"] = json!({ "untrusted": notes });
+                value["warnings"] = describe_notes(&notes);
             }
             reveal_hidden_chars_in_json(&mut value);
             value

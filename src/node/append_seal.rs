@@ -120,7 +120,7 @@ impl Node {
         for frame in split_into_frames(pending.records, independent) {
             let records: Vec<Record> = [note.record()].into_iter().chain(frame).collect();
             let appended = self.store.append(id, &records);
-            appended.map_err(|error| AppendError::Disk(sentence(error).message))?;
+            appended.map_err(|error| AppendError::Disk(sentence(error).to_string()))?;
         }
         flow::log_stored_seal(record, decided.is_some());
 

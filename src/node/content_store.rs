@@ -35,8 +35,7 @@ impl Node {
             0 => CONTENT_STORE_BYTES,
             max => max,
         };
-        let store =
-            ContentStore::open(&self.data_dir, max, self.now()).map_err(Failure::refused)?;
+        let store = ContentStore::open(&self.data_dir, max, self.now())?;
         Ok(self.content_store.store.get_or_init(|| store))
     }
 

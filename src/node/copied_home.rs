@@ -16,7 +16,7 @@ use djdns_api::{
     failure::Failure,
     problem::{InternalProblem, Problem},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::{Governance, lent_seats::SingleNodeRisk};
 use djdns_os::{file_system, platform::Platform};
 use djdns_store::{backup::survey::stage_repair, files};
@@ -118,7 +118,7 @@ impl Node {
             return Ok(false);
         };
         if origin.stage != Some(CopiedHomeStage::Unanswered) {
-            return Err(Failure::refused(problem));
+            return Err(problem.into());
         }
 
         origin.confirmed.push(page.page().id().to_string());
@@ -148,10 +148,7 @@ impl Node {
             (CopiedHomeAnswer::OldMachineGone, Unanswered)
             | (CopiedHomeAnswer::Listed, Unlisted) => None,
             (CopiedHomeAnswer::OldMachineGone, _) => {
-                return Err(Failure::refused(
-                    "you have already answered that the old machine stays in use\n\
-                     Finish that first. If the old machine is gone since, remove it from your machines as lost",
-                ));
+                return Err(Failure::refused(message!("you have already answered that the old machine stays in use").step("Finish that first. If the old machine is gone since, remove it from your machines as lost")));
             }
             (CopiedHomeAnswer::OldMachineStays, Unanswered | AwaitsRestart) => {
                 origin.original = Some(origin.node.clone());

@@ -3,7 +3,10 @@
 //! Such a bundle has no seal records, so it has none of the short forms that version 0.1 cannot read (S1).
 
 use djdns_api::failure::Failure;
-use djdns_base::id::{Id, Kind};
+use djdns_base::{
+    id::{Id, Kind},
+    util::message::message,
+};
 use djdns_governance::{
     Governance,
     chain::certificate_chain::CertificateChain,
@@ -47,10 +50,10 @@ impl Node {
             window,
         };
         let sealed = Governance::founded_by(&snapshot, Trust::Checked).map_err(|why| {
-            Failure::refused(format!(
-                "the state of {} cannot be proved: {why}\nThe page may have been sealed just now: try again",
-                page.page().name()
-            ))
+            Failure::refused(
+                message!("the state of {} cannot be proved: {why}", page.page().name())
+                    .step("The page may have been sealed just now: try again"),
+            )
         })?;
         let mut open = PendingAppend::new(sealed, certificates);
         for statement in page.open_set() {

@@ -17,7 +17,13 @@ use djdns_api::{
     error::page::PageError, failure::Failure, limits::FOLLOW_POLICIES_MAX, page::WishChange,
     problem::StorageProblem, report::FollowReport,
 };
-use djdns_base::{id::Id, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    util::{
+        message::{message, step},
+        mutex::lock,
+    },
+};
 use djdns_page::name::Name;
 use djdns_store::{Store, StoreError, files};
 use djdns_sync::{FollowPolicy, Pace};
@@ -122,13 +128,7 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
     if let Some(Pace::Every(every)) = change.pace
         && !(FOLLOW_EVERY_MIN..=FOLLOW_EVERY_MAX).contains(&every)
     {
-        return Err(Failure::refused(format!(
-            "the interval is {} s to {} days, not {} s\n\
-             Use `--live` for immediate updates, or `--paused` for no updates",
-            FOLLOW_EVERY_MIN.as_secs(),
-            FOLLOW_EVERY_MAX.as_secs() / 86_400,
-            every.as_secs()
-        )));
+        return Err(Failure::refused(message!("the interval is {} s to {} days, not {} s", FOLLOW_EVERY_MIN.as_secs(), FOLLOW_EVERY_MAX.as_secs() / 86_400, every.as_secs()).step(step!("Use " ["--live"] " for immediate updates, or " ["--paused"] " for no updates"))));
     }
     let before = node.follow_policies.for_page(&id);
     let policy = apply_policy_change(before, change);
@@ -143,7 +143,8 @@ pub fn follow(node: &Node, selector: &str, change: &WishChange) -> Result<Follow
         // The DHT gets the announcement when the whole page has arrived.
         if yes && node.has_light_copy(&id) && node.light_choice(&id) != Some(false) {
             return Err(Failure::refused(
-                "a light copy serves no peers, so it is never announced\nAdd --whole to fetch and announce the whole page",
+                message!("a light copy serves no peers, so it is never announced")
+                    .step(step!("Add " {"--whole"} " to fetch and announce the whole page")),
             ));
         }
         if yes && node.page(&id).is_some_and(|page| page.page().is_demonstration()) {

@@ -11,10 +11,12 @@ use std::{
 
 use djdns_api::{
     error::page::PageError, failure::Failure, page::ImportOutcome, report::history::Cause,
+    text::display_domain,
 };
 use djdns_base::{
     id::{Id, Kind},
     time::date,
+    util::message::message,
 };
 use djdns_governance::{
     Governance,
@@ -37,7 +39,7 @@ use super::{
         replay::{self, Check, Note, PageLog, Step},
         snapshot::SnapshotRecord,
     },
-    recovery::forks::{fork_message, store_fork_evidence},
+    recovery::forks::{fork_refusal, store_fork_evidence},
     sentence,
 };
 
@@ -170,11 +172,7 @@ fn fill_holes(
     if backfill.lacks_space() {
         backfill.record_remaining_holes(true);
         if seals == 0 && !has_news {
-            return Err(Failure::refused(format!(
-                "the bundle's earlier seals were not stored\n\
-                 The disk of {} is too full for them. Free up some space, and import the bundle again",
-                node.data_dir().display()
-            )));
+            return Err(Failure::refused(message!("the bundle's earlier seals were not stored"; "The disk of {} is too full for them", node.data_dir().display()).step("Free up some space, and import the bundle again").joined(". ").with_code("disk-full")));
         }
     }
     Ok(seals)
@@ -191,9 +189,11 @@ fn check_no_future_seals(page_log: &PageLog, now: u64) -> Result<(), Failure> {
         return Ok(());
     };
     match describe_future_seal(&seal, now) {
-        Some(why) => Err(Failure::refused(format!(
-            "{why}. Set the clock, or import the bundle again when the seal is due"
-        ))),
+        Some(why) => Err(Failure::refused(
+            message!("{why}")
+                .step("Set the clock, or import the bundle again when the seal is due")
+                .joined(". "),
+        )),
         None => Ok(()),
     }
 }
@@ -310,11 +310,10 @@ fn check_same_history(held: &HashMap<u64, Id>, bundle: &VerifiedBundle) -> Resul
 }
 
 fn other_history_error(bundle: &VerifiedBundle, other: &Seal) -> Failure {
-    Failure::refused(format!(
-        "nothing of the bundle is imported\n\
-         The bundle contains another history of {}, with the seal {} at height {}, and does not show where \
-         the two diverge",
-        bundle.page.page().name(),
+    Failure::refused(message!(
+        "nothing of the bundle is imported";
+        "The bundle contains another history of {}, with the seal {} at height {}, and does not show where the two diverge",
+        display_domain(bundle.page.page().name()),
         other.id().short(),
         other.height
     ))
@@ -340,8 +339,8 @@ fn merge_into_stored_page(
         node.admit_late_operations(state, &id, operations);
         return Ok((ImportOutcome::Nothing, 0, 0));
     }
-    if let Some(words) = fork_message(pending.page.page().name(), &id, &state.forks_of(&id)) {
-        return Err(Failure::refused(words));
+    if let Some(refusal) = fork_refusal(pending.page.page().name(), &id, &state.forks_of(&id)) {
+        return Err(refusal);
     }
     let seals = pending.seals;
     let statements = pending.records.len() - pending.seals;

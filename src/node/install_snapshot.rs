@@ -33,7 +33,7 @@ use super::{
     log::{replay::Note, snapshot},
     memory,
     partial_state::PartialState,
-    recovery::forks::fork_message,
+    recovery::forks::fork_refusal,
     sentence,
 };
 
@@ -53,7 +53,7 @@ pub enum AdoptRefusal {
     Decided(Decision),
     #[error("the page {0} changed here meanwhile")]
     Overtaken(Id),
-    #[error("{}", .0.message)]
+    #[error("{0}")]
     Here(Failure),
 }
 
@@ -201,8 +201,8 @@ impl Node {
         let mut state = self.lock_state();
         let name = own.page().name();
         let forks = state.forks_of(&id);
-        if let Some(words) = fork_message(name, &id, &forks) {
-            return Err(AdoptRefusal::Forked(words));
+        if let Some(refusal) = fork_refusal(name, &id, &forks) {
+            return Err(AdoptRefusal::Forked(refusal.to_string()));
         }
         check_fork_decisions(own.page().height(), &forks, snapshot)?;
         // Statements admitted meanwhile stay. After a new seal the snapshot has to be checked
@@ -442,7 +442,7 @@ impl Node {
                     self.data_dir().display()
                 )
             }
-            false => failure.message,
+            false => failure.to_string(),
         }
     }
 

@@ -81,7 +81,7 @@ impl Node {
             held.is_heard_unsaved = false;
             let content = held.heard.as_ref().map(LastSeenTable::encode);
             if let Err(error) = self.store.set_page_file(id, PageFile::Heard, content.as_deref()) {
-                let why = sentence(error).message;
+                let why = sentence(error).to_string();
                 tracing::info!(page = %id, "the signed records of when the page's nodes \
                     were last online could not be stored: {why}");
             }

@@ -25,7 +25,7 @@ use anchors::Anchors;
 use arc_swap::ArcSwap;
 use bytes::Bytes;
 use djdns_api::{
-    error::seal::SealError,
+    error::{files::describe_chain, seal::SealError},
     failure::Failure,
     problem::{Problem, StorageProblem},
 };
@@ -677,7 +677,7 @@ pub(crate) fn statement_to_record(statement: &Statement) -> Record {
     Record { kind: statement.kind() as u8, id: statement.id(), bytes: statement.bytes().to_vec() }
 }
 
-/// An error of the store with its causes, as one sentence.
+/// An error of the store with its causes.
 pub fn sentence(error: StoreError) -> Failure {
-    Failure::refused(format!("{:#}", anyhow::Error::from(error)))
+    Failure::refused(describe_chain(&error))
 }

@@ -88,7 +88,7 @@ impl Node {
         if choices.is_none()
             && let Err(error) = store.quarantine_file(files::COPIES)
         {
-            self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).message });
+            self.add_problem(StorageProblem::CopiesDamaged { cause: sentence(error).to_string() });
         }
         let mut strays: BTreeSet<String> = store.list_light_files().into_iter().collect();
         let mut saved = lock(&self.light.saved);

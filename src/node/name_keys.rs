@@ -13,12 +13,16 @@ use djdns_api::{
     limits::*,
     names::{AddressSource, Scope},
     problem::NameProblem,
+    text::display_domain,
 };
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::*,
-    util::mutex::lock,
+    util::{
+        message::{message, step},
+        mutex::lock,
+    },
 };
 use djdns_governance::{
     Governance,
@@ -245,11 +249,7 @@ impl Node {
                 None => key.followed.remove(name),
             };
             if key.followed.len() > FOLLOWED_NAMES_MAX {
-                return Err(Failure::refused(format!(
-                    "{FOLLOWED_NAMES_MAX} names of {} follow this machine's addresses, which is the limit\n\
-                     Give further names a CNAME record, or follow a wildcard name",
-                    key.name
-                )));
+                return Err(Failure::refused(message!("{FOLLOWED_NAMES_MAX} names of {} follow this machine's addresses, which is the limit", display_domain(&key.name)).step("Give further names a CNAME record, or follow a wildcard name")));
             }
             Ok(())
         })
@@ -304,12 +304,12 @@ impl Node {
 
     fn read_name_keys(&self) -> Result<NameKeyMap, Failure> {
         let damaged = || {
-            Failure::refused(
-                "the file `name-keys` is damaged, so this machine cannot change its claimed names\n\
-                 Take the file from a backup that was made with `--keys`. Or remove it, and claim the names again",
-            )
+            Failure::refused(message!("the file `name-keys` is damaged, so this machine cannot change its claimed names").step(step!("Take the file from a backup that was made with " ["--keys"])).step("Or remove it, and claim the names again").joined(". "))
         };
-        let bytes = self.store.load_secret(files::NAME_KEYS).map_err(Failure::refused)?;
+        let bytes = self
+            .store
+            .load_secret(files::NAME_KEYS)
+            .map_err(|error| Failure::refused(error.message()))?;
         if bytes.is_empty() {
             return Ok(NameKeyMap::new());
         }

@@ -501,7 +501,7 @@ impl Node {
 
         let fits = self.check_memory_for_change(state, pending.page.page(), &records);
         fits.map_err(|refusal| refusal.to_string())?;
-        self.store.append(page, &records).map_err(|error| sentence(error).message)
+        self.store.append(page, &records).map_err(|error| sentence(error).to_string())
     }
 
     /// Applies the next seal, with the statements that it lists.
@@ -588,7 +588,7 @@ impl Node {
             Ok(record) => match store_fork_evidence(self, &mut self.lock_state(), id, &record) {
                 Ok(true) => Verdict::New,
                 Ok(false) => Verdict::Known,
-                Err(failure) => Verdict::NotNow(failure.message),
+                Err(failure) => Verdict::NotNow(failure.to_string()),
             },
             Err(verdict) => verdict,
         }

@@ -308,7 +308,7 @@ impl Node {
     /// Writes the times of the last queries, if that is due or `at_once`.
     pub fn save_query_times(&self, at_once: bool) {
         if let Err(error) = self.lock_last_query_times().save(&self.store, self.tick(), at_once) {
-            let why = sentence(error).message;
+            let why = sentence(error).to_string();
             tracing::warn!("the times of the last queries could not be written: {why}");
         }
     }
@@ -339,7 +339,7 @@ impl Node {
         match self.remove_page_locked(state, id) {
             Ok(_) | Err(StoreError::NoSuchPage(_)) => {}
             Err(error) => {
-                let why = sentence(error).message;
+                let why = sentence(error).to_string();
                 tracing::warn!(page = %id, "an untrusted page could not be removed: {why}");
             }
         }
@@ -361,7 +361,7 @@ impl Node {
             }
             Err(StoreError::NoSuchPage(_)) => false,
             Err(error) => {
-                let why = sentence(error).message;
+                let why = sentence(error).to_string();
                 tracing::warn!(page = %id, "a page fetched for queries could not be removed: {why}");
                 false
             }

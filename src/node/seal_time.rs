@@ -140,7 +140,7 @@ impl Node {
         if let Err(error) = self.store.save(files::CLOCK, &bytes) {
             tracing::warn!(
                 "the clock readings used to date seals could not be saved: {}",
-                sentence(error).message
+                sentence(error).to_string()
             );
         }
     }

@@ -6,7 +6,7 @@ use djdns_api::{
     draft::PageSelector, error::page::PageError, failure::Failure, links::ParentPage,
     report::replacement::NameSource,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::message};
 use djdns_dns::View;
 use djdns_governance::Governance;
 use djdns_page::{
@@ -82,10 +82,11 @@ impl Node {
             several => {
                 let ids: Vec<String> =
                     several.iter().map(|page| page.page().id().short()).collect();
-                Err(Failure::refused(format!(
-                    "`{selector}` matches several pages: {}. Give the page id instead",
-                    ids.join(", ")
-                )))
+                Err(Failure::refused(
+                    message!("`{selector}` matches several pages: {}", ids.join(", "))
+                        .step("Give the page id instead")
+                        .joined(". "),
+                ))
             }
         }
     }

@@ -6,6 +6,7 @@ use djdns_api::{
     files::OldMachineSetup,
     problem::{Problem, ProblemKind, Remedy, StorageProblem},
 };
+use djdns_base::util::message::message;
 use djdns_store::{files, files::FileSpec};
 
 use super::{Node, sentence};
@@ -53,11 +54,10 @@ impl Node {
     ) -> Result<(), Failure> {
         self.store.save_restriction(file, content).map_err(|error| {
             self.store.save_later(file, content);
-            Failure::refused(format!(
-                "the change is in effect while djdns runs, but it is not stored yet: {}\n\
-                 A running daemon stores it as soon as it can. A restart before that undoes the change",
-                sentence(error)
-            ))
+            Failure::refused(message!(
+                    "the change is in effect while djdns runs, but it is not stored yet: ";
+                    "A running daemon stores it as soon as it can. A restart before that undoes the change"
+                ).because(sentence(error).message))
         })
     }
 

@@ -19,7 +19,7 @@ use djdns_store::Record;
 use super::{
     Node, NodeState, flow,
     log::{append::PendingAppend, replay::Note},
-    recovery::forks::fork_message,
+    recovery::forks::fork_refusal,
     sealing::Sealer,
     sentence,
 };
@@ -44,8 +44,8 @@ impl Node {
 
         check_not_forked(&state, &id)?;
         // A statement that is lost here may have the slot or the sequence of a new one (G11).
-        if let Some(message) = state.repair_message(&id) {
-            return Err(Failure::refused(message));
+        if let Some(refusal) = state.repair_refusal(&id) {
+            return Err(refusal);
         }
 
         if Sealer::new(self, &mut state, id).seal_if_due(self.timestamp()) {
@@ -57,9 +57,9 @@ impl Node {
 
         // A presence names the node that takes over, and its sequence is the time.
         if statements.iter().any(|statement| statement.as_presence().is_none())
-            && let Some(message) = self.behind_message(&state, current)
+            && let Some(refusal) = self.behind_refusal(&state, current)
         {
-            return Err(Failure::refused(message));
+            return Err(refusal);
         }
         check_draft_not_outdated(self, current, statements)?;
 
@@ -149,12 +149,11 @@ pub(crate) fn check_draft_not_outdated(
 /// Refuses statements on a forked page (T4), since they may be invalid in one of its histories.
 pub fn check_not_forked(state: &NodeState, id: &Id) -> Result<(), Failure> {
     let Some(page) = state.page(id) else { return Ok(()) };
-    let message = fork_message(page.page().name(), id, &state.forks_of(id));
-    message.map_or(Ok(()), |message| Err(Failure::refused(message)))
+    fork_refusal(page.page().name(), id, &state.forks_of(id)).map_or(Ok(()), Err)
 }
 
 fn outdated_draft_error(message: &str) -> Failure {
-    Failure { kind: FailureKind::Overtaken, message: message.to_owned() }
+    Failure { kind: FailureKind::Overtaken, message: message.into() }
 }
 
 /// Refuses an operation that can never count, or that would change nothing. Peers may send such an

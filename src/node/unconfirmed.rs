@@ -9,8 +9,11 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use djdns_api::{failure::Failure, grants::StoredAccess};
-use djdns_base::util::mutex::lock;
+use djdns_api::{failure::Failure, grants::StoredAccess, problem::steps::RemedyStep};
+use djdns_base::util::{
+    message::{Step, message},
+    mutex::lock,
+};
 use djdns_store::{
     Store,
     files::{FileSpec, UNCONFIRMED},
@@ -87,8 +90,10 @@ impl Node {
 
         if self.list_unconfirmed().iter().any(|access| confirmed.contains(access)) {
             return Err(Failure::refused(
-                "this stays closed, because a file from a backup is waiting to take its place\n\
-                 Restart djdns, and try again",
+                message!(
+                    "this stays closed, because a file from a backup is waiting to take its place"
+                )
+                .step(Step::from("Restart djdns, and try again").action(RemedyStep::RestartDaemon)),
             ));
         }
         Ok(())
@@ -108,7 +113,7 @@ impl Node {
     pub(super) fn close_unconfirmed_access(&self) {
         // The marks stay, and close more than their entries would.
         if let Err(failure) = self.resolve_unconfirmed_files() {
-            tracing::debug!("cannot store what a backup has brought back: {}", failure.message);
+            tracing::debug!("cannot store what a backup has brought back: {failure}");
         }
         for feature in self.features() {
             feature.on_unconfirmed_changed(self);

@@ -43,8 +43,8 @@ pub fn verify_page(
     progress: Progress,
 ) -> Result<VerifyReport, Failure> {
     let id = page.page().id();
-    if let Some(message) = node.repair_message(&id) {
-        return Err(Failure::refused(message));
+    if let Some(refusal) = node.repair_refusal(&id) {
+        return Err(refusal);
     }
     let log_bytes = || node.store.verify(&id).map(|log| log.bytes).map_err(sentence);
     retry_on_change(log_bytes, |bytes| verify_once(node, page, full, bytes, progress))

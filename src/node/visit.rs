@@ -15,7 +15,7 @@ use djdns_api::{
     problem::Problem,
     report::history::Cause,
 };
-use djdns_base::{id::Id, time::Timestamp};
+use djdns_base::{id::Id, time::Timestamp, util::message::message};
 use djdns_governance::{
     Governance,
     height::OpenHeight,
@@ -171,9 +171,10 @@ fn check_continues_page(
             });
         }
         if let Some(why) = describe_future_seal(seal, node.now()) {
-            return Err(Failure::refused(format!(
-                "{why}\nSet the clock, or import the file again when the seal is due"
-            )));
+            return Err(Failure::refused(
+                message!("{why}")
+                    .step("Set the clock, or import the file again when the seal is due"),
+            ));
         }
     }
 

@@ -18,7 +18,17 @@ cfg_select! {
     }
 }
 
+use std::path::Path;
+
+use djdns_base::util::message::{Step, step};
+
 use super::platform::Platform;
+
+/// The commands that make a file private, as the end of a sentence.
+pub fn private_step(path: &Path) -> Step {
+    let commands = private_commands(path).into_iter().map(|command| step!(["{command}"]));
+    commands.reduce(|first, next| first.and(", then ").and(next)).unwrap_or_default()
+}
 
 /// A note about the [`exposed_mode`] of a file, for a message. Windows has no modes.
 pub fn mode_note(mode: u32) -> String {

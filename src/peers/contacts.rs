@@ -7,7 +7,7 @@ use djdns_api::{
     failure::Failure,
     report::peers::{ConnectReport, DialledAddress},
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::people::DisplayNames};
 use djdns_beacon::{Beacon, Code, PeerSource, Short, limits::NETWORK_HANDSHAKE_TIME};
 use djdns_config::peers::Contact;
 use djdns_network::{ConnectError, Peer};
@@ -64,18 +64,19 @@ impl PeersService {
                     return Ok(ConnectReport { key: peer.key, address, before });
                 }
                 Err(ConnectError::NoAddress) => {
-                    refusals.push(PeerError::NoAddress { node: target.key }.to_string());
+                    refusals.push(PeerError::NoAddress { node: target.key }.message());
                 }
                 Err(ConnectError::TimedOut { .. } | ConnectError::Unreachable { .. })
                     if let Some(problem) =
                         shared.refused_send_problem(|to| target.addresses.contains(&to)) =>
                 {
-                    refusals.push(problem.to_string());
+                    refusals.push(problem.message(&DisplayNames::unnamed()));
                 }
-                Err(error) => refusals.push(error.to_string()),
+                Err(error) => refusals.push(error.to_string().into()),
             }
         }
-        Err(Failure::unreachable(refusals.join("; ")))
+        let all = refusals.into_iter().reduce(|all, next| all.and("; ").because(next));
+        Err(Failure::unreachable(all.unwrap_or_default()))
     }
 }
 
@@ -213,7 +214,10 @@ impl PeersContext {
             Err(Some(silent)) => {
                 let error = PeerError::Silent { node: *short, address: silent.to_string() };
                 let refused = self.refused_send_problem(|to| to == silent);
-                return Err(refused.map_or_else(|| error.into(), Failure::unreachable));
+                return Err(refused.map_or_else(
+                    || error.into(),
+                    |problem| Failure::unreachable(problem.message(&DisplayNames::unnamed())),
+                ));
             }
             Err(None) => {}
         }
@@ -234,9 +238,10 @@ impl PeersContext {
             let left = CONNECT_LOOKED_FOR.saturating_sub(waited);
             if left.is_zero() {
                 let error = PeerError::NotFound { node: *short };
-                return Err(self
-                    .refused_broadcast_problem()
-                    .map_or_else(|| error.into(), Failure::unreachable));
+                return Err(self.refused_broadcast_problem().map_or_else(
+                    || error.into(),
+                    |problem| Failure::unreachable(problem.message(&DisplayNames::unnamed())),
+                ));
             }
             self.wait_for_change(left);
         }

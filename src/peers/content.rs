@@ -273,7 +273,7 @@ impl PeersContext {
         let shared = self.clone();
         let fetching = transfer.clone();
         let opened = spawn_blocking(move || {
-            let store = shared.node.content().map_err(|failure| failure.message)?;
+            let store = shared.node.content().map_err(|failure| failure.to_string())?;
             let is_resumed = store.unfinished(&fetching.track.content).is_some();
             let space = (!is_resumed)
                 .then(|| shared.node.make_space(tree.size(), fetching.pin.evictable_priority()));
@@ -288,7 +288,7 @@ impl PeersContext {
         let shared = self.clone();
         let fetching = transfer.clone();
         let finished = spawn_blocking(move || {
-            let store = shared.node.content().map_err(|failure| failure.message)?;
+            let store = shared.node.content().map_err(|failure| failure.to_string())?;
             let partial = fetching
                 .partial
                 .get()
@@ -406,7 +406,7 @@ impl PeersContext {
                 }
             }
             transfer.set_status(ContentFetchStatus::Waiting(
-                PeerError::NoPeerHasContent { connected: peers.len() }.to_string(),
+                PeerError::NoPeerHasContent { connected: peers.len() }.message().to_text(),
             ));
             lock(&transfer.activity).is_absent = true;
             // A new peer may have it.

@@ -15,7 +15,7 @@ use djdns_api::{
         running::PeerStats,
     },
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::message::message};
 use djdns_governance::{history::has_expired, limits::SEAL_CLOCK_GAP_MAX};
 use djdns_network::{Network, PeerLook};
 use djdns_page::name::Name;
@@ -102,7 +102,9 @@ impl PeersService {
         });
         let Some((reports, known, liars)) = looked else {
             return Err(Failure::unreachable(
-                "this node is busy syncing pages. Try again in a moment",
+                message!("this node is busy syncing pages")
+                    .step("Try again in a moment")
+                    .joined(". "),
             ));
         };
         let connected = self.shared.connected_peers();

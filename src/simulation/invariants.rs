@@ -145,7 +145,7 @@ pub(crate) fn invariant_what_is_served_was_signed(member: &SimulatedNode) -> Res
     let Some(node) = &member.node else { return Ok(()) };
     node.pages().iter().try_for_each(|page| {
         let verified = verify_page(node, page, true, &mut |_, _, _| {});
-        verified.map(drop).map_err(|failure| format!("{}: {}", member.name, failure.message))
+        verified.map(drop).map_err(|failure| format!("{}: {failure}", member.name))
     })
 }
 

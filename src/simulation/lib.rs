@@ -277,7 +277,7 @@ impl<'s> ScenarioWorld<'s> {
                 if let Some(node) = self.members[n].node.as_ref().filter(|_| is_held) {
                     let whole = PageLog { raw: whole.raw.clone(), ..PageLog::default() };
                     let admitted = node.admit_page(whole, &mut |_, _, _| {});
-                    admitted.map_err(|failure| failure.message)?;
+                    admitted.map_err(|failure| failure.to_string())?;
                     node.view();
                 }
             }

@@ -7,7 +7,14 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::{id::Id, limits::NOTE_BYTES_MAX, util::serde_text};
+use djdns_base::{
+    id::Id,
+    limits::NOTE_BYTES_MAX,
+    util::{
+        message::{Message, display_message, message, step},
+        serde_text,
+    },
+};
 use serde::{Deserialize, Serialize};
 
 use super::frame::FileHeadFault;
@@ -16,65 +23,96 @@ use crate::limits::{IMAGE_BYTES_MAX, IMAGE_SPARES, LOG_FRAME_BYTES_MAX};
 /// Why an operation of the store failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    #[error("{} is in use by {holder}. Stop it first, or choose another --data-dir", dir.display())]
     Locked { dir: PathBuf, holder: String },
-    #[error("there is no data directory at {}", .0.display())]
     NoStore(PathBuf),
-    #[error(
-        "the data directory has format {format}, which only a newer djdns can open\n\
-         Update djdns. To go back instead, move {} away and restore a backup of this version",
-        dir.display()
-    )]
     NewerFormat { dir: PathBuf, format: u32 },
-    #[error("{} cannot be opened. It must belong to the user that runs djdns", path.display())]
     NotAllowed { path: PathBuf, source: io::Error },
-    #[error("cannot {what} {}", path.display())]
     Io { what: &'static str, path: PathBuf, source: io::Error },
-    #[error("the disk is full: nothing was changed. Free space for {} and try again", path.display())]
     DiskFull { path: PathBuf, source: io::Error },
-    #[error(
-        "a change of {} failed and could not be undone\nThe page accepts no changes until djdns restarts",
-        path.display()
-    )]
     Poisoned { path: PathBuf },
-    #[error("page {0} is not stored here")]
     NoSuchPage(Id),
-    #[error("the log of this page is still being read. Try again")]
     NotRead,
-    #[error("the page's startup cache is larger than {IMAGE_BYTES_MAX} bytes")]
     ImageTooLarge,
-    #[error("the disk has less than {IMAGE_SPARES} free bytes, which are reserved for changes")]
     LittleSpace,
-    #[error("page {0} is stored here already")]
     PageExists(Id),
-    #[error("the change has {0} bytes. The limit is {LOG_FRAME_BYTES_MAX}")]
     TooLarge(usize),
-    #[error(
-        "the data directory is read-only, so nothing was changed. Make it writable, then restart djdns"
-    )]
     ReadOnly,
-    #[error("{} is damaged. It holds the trusted pages",
-        .0.display())]
     AnchorsDamaged(PathBuf),
-    #[error("{} is damaged, so it is unknown what this node has signed\n\
-         The node must not seal this page again with its current key\n\
-         Stop djdns, and remove node.key and this file to get a new key, then have the page's participants name the new node",
-        .0.display())]
     JournalDamaged(PathBuf),
-    #[error("a state file cannot be saved: it would have {0} bytes. The limit is {NOTE_BYTES_MAX}")]
     NoteTooLarge(usize),
-    #[error(transparent)]
-    Damaged(#[from] LogFault),
+    Damaged(LogFault),
+}
+
+display_message!(StoreError);
+
+impl StoreError {
+    /// The message, without the error of the operating system, which is the error's source.
+    pub fn message(&self) -> Message {
+        use StoreError::*;
+        match self {
+            Locked { dir, holder } => message!("{} is in use by {holder}", dir.display())
+                .step(step!("Stop it first, or choose another " {"--data-dir"}))
+                .joined(". ")
+                .with_code("data-dir-in-use"),
+            NoStore(dir) => message!("there is no data directory at {}", dir.display()),
+            NewerFormat { dir, format } => {
+                message!("the data directory has format {format}, which only a newer djdns can open")
+                    .step("Update djdns")
+                    .step(format!(
+                        "To go back instead, move {} away and restore a backup of this version",
+                        dir.display()
+                    ))
+                    .joined(". ")
+            }
+            NotAllowed { path, .. } => {
+                message!("{} cannot be opened. It must belong to the user that runs djdns", path.display())
+            }
+            Io { what, path, .. } => message!("cannot {what} {}", path.display()),
+            DiskFull { path, .. } => message!("the disk is full: nothing was changed")
+                .step(format!("Free space for {} and try again", path.display()))
+                .joined(". ")
+                .with_code("disk-full"),
+            Poisoned { path } => message!(
+                "a change of {} failed and could not be undone", path.display();
+                "The page accepts no changes until djdns restarts"
+            ),
+            NoSuchPage(page) => message!("page {page} is not stored here"),
+            NotRead => message!("the log of this page is still being read").step("Try again").joined(". "),
+            ImageTooLarge => message!("the page's startup cache is larger than {IMAGE_BYTES_MAX} bytes"),
+            LittleSpace => {
+                message!("the disk has less than {IMAGE_SPARES} free bytes, which are reserved for changes")
+            }
+            PageExists(page) => message!("page {page} is stored here already"),
+            TooLarge(bytes) => message!("the change has {bytes} bytes. The limit is {LOG_FRAME_BYTES_MAX}"),
+            ReadOnly => message!("the data directory is read-only, so nothing was changed")
+                .step("Make it writable, then restart djdns")
+                .joined(". ")
+                .with_code("read-only"),
+            AnchorsDamaged(path) => message!("{} is damaged. It holds the trusted pages", path.display()),
+            JournalDamaged(path) => message!(
+                "{} is damaged, so it is unknown what this node has signed", path.display();
+                "The node must not seal this page again with its current key"
+            )
+            .step(
+                "Stop djdns, and remove node.key and this file to get a new key, then have the page's participants \
+                 name the new node",
+            ),
+            NoteTooLarge(bytes) => {
+                message!("a state file cannot be saved: it would have {bytes} bytes. The limit is {NOTE_BYTES_MAX}")
+            }
+            Damaged(fault) => fault.message(),
+        }
+    }
+}
+
+impl From<LogFault> for StoreError {
+    fn from(fault: LogFault) -> StoreError {
+        StoreError::Damaged(fault)
+    }
 }
 
 /// A damaged log. It affects only its own page.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
-#[error(
-    "the log {} is damaged at byte {offset} (change {sequence}): {what}\n\
-     The page is repaired automatically if a peer has it\n\
-     Otherwise stop djdns and restore the log from a backup",
-    path.display()
-)]
 pub struct LogFault {
     #[serde(serialize_with = "serde_text::path")]
     #[doc(hidden)]
@@ -85,6 +123,21 @@ pub struct LogFault {
     pub sequence: u64,
     #[doc(hidden)]
     pub what: FaultKind,
+}
+
+display_message!(LogFault);
+
+impl LogFault {
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
+        let LogFault { path, offset, sequence, what } = self;
+        message!(
+            "the log {} is damaged at byte {offset} (change {sequence}): {what}", path.display();
+            "The page is repaired automatically if a peer has it"
+        )
+        .step("Otherwise stop djdns and restore the log from a backup")
+        .with_code("page-damaged")
+    }
 }
 
 /// The kind of damage.

@@ -7,7 +7,6 @@
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
-    fmt,
     time::Duration,
 };
 
@@ -15,7 +14,12 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::{backoff::Backoff, retries::HostRetrySchedule, sort::CompactSort},
+    util::{
+        backoff::Backoff,
+        message::{Message, display_message, message, step},
+        retries::HostRetrySchedule,
+        sort::CompactSort,
+    },
 };
 use djdns_governance::{
     limits::*,
@@ -581,19 +585,19 @@ struct RawHostResponse {
     answer: PetitionAnswer,
 }
 
-impl fmt::Display for OutboxRefusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        use OutboxRefusal::*;
-        match self {
-            Known(state) => write!(
-                f,
-                "this request was sent before, and is {state}. See `djdns request status`"
-            ),
-            Full => write!(
-                f,
-                "{PETITIONS_SENT_MAX} requests to this page are waiting for a decision. Wait until some are decided"
-            ),
-        }
+display_message!(OutboxRefusal);
+
+impl OutboxRefusal {
+    pub fn message(&self) -> Message {
+        let message = match self {
+            OutboxRefusal::Known(state) => message!("this request was sent before, and is {state}")
+                .step(step!("See "["djdns request status"])),
+            OutboxRefusal::Full => {
+                message!("{PETITIONS_SENT_MAX} requests to this page are waiting for a decision")
+                    .step("Wait until some are decided")
+            }
+        };
+        message.joined(". ")
     }
 }
 

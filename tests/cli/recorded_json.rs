@@ -49,7 +49,11 @@ pub fn check_records(folder: &Path) {
         let schemas = Vec::from_iter(results.chain([&CONTRACT["failure"]]));
         for line in output.lines().filter(|_| schemas.len() > 1) {
             let value = serde_json::from_str(line).map_err(|error| format!("{error}: {line}"));
-            let checked = value.and_then(|value| check_any(schemas.iter().copied(), &value));
+            let checked = value.and_then(|mut value: Value| {
+                let warnings = value.as_object_mut().and_then(|fields| fields.remove("warnings"));
+                warnings.map_or(Ok(()), |warnings| check(&CONTRACT["warnings"], &warnings))?;
+                check_any(schemas.iter().copied(), &value)
+            });
             refusals.extend(
                 checked.err().map(|why| format!("djdns {}: {why}", arguments.replace('\n', " "))),
             );
@@ -133,18 +137,18 @@ fn check(schema: &Value, value: &Value) -> Result<(), String> {
 
 #[test]
 fn a_new_a_missing_or_a_changed_field_is_refused() {
-    let refusal = |text: &str| {
-        check(&CONTRACT["failure"], &serde_json::from_str(text).unwrap()).err().unwrap_or_default()
+    let refusal = |fields: &str| {
+        let text = format!(
+            r#"{{"error": {{"code": "a", "fact": "", "cause": null, "steps": [], {fields}}}}}"#
+        );
+        check(&CONTRACT["failure"], &serde_json::from_str(&text).unwrap()).err().unwrap_or_default()
     };
-    assert_eq!(refusal(r#"{"error": {"kind": "usage", "message": ""}}"#), "");
-    assert_eq!(refusal(r#"{"error": {"kind": "usage"}}"#), "`error`: `message` is missing");
+    assert_eq!(refusal(r#""kind": "usage", "message": """#), "");
+    assert_eq!(refusal(r#""kind": "usage""#), "`error`: `message` is missing");
+    assert_eq!(refusal(r#""kind": "usage", "message": "", "x": 1"#), "`error`: `x` is unknown");
     assert_eq!(
-        refusal(r#"{"error": {"kind": "usage", "message": "", "x": 1}}"#),
-        "`error`: `x` is unknown"
-    );
-    assert_eq!(
-        refusal(r#"{"error": {"kind": "usage", "message": 1}}"#),
+        refusal(r#""kind": "usage", "message": 1"#),
         "`error`: `message`: 1 is no \"string\""
     );
-    assert!(refusal(r#"{"error": {"kind": "odd", "message": ""}}"#).starts_with("`error`: `kind`"));
+    assert!(refusal(r#""kind": "odd", "message": """#).starts_with("`error`: `kind`"));
 }

@@ -154,13 +154,13 @@ fn a_full_disk_refuses_changes_and_answers_go_on() {
         assert!(ratified < 100, "the limit is never met");
     };
     assert_eq!(refusal.kind, FailureKind::Refused);
-    assert!(refusal.message.contains("the disk is full: nothing was changed"), "{refusal}");
+    assert!(refusal.to_string().contains("the disk is full: nothing was changed"), "{refusal}");
     let health = daemon.health();
     assert!(health.starts_with("the disk is full"), "{health}");
     daemon.shows("disk is full, so changes are refused");
     let full = length();
     let refused = daemon.submit(&ratify(ratified, "again", &page)).expect_err("it is still full");
-    assert!(refused.message.contains("the disk is full"), "{refused}");
+    assert!(refused.to_string().contains("the disk is full"), "{refused}");
     assert_eq!(length(), full, "a refused change leaves nothing behind");
     let check = |resolver: &Resolver| {
         assert_eq!(resolver.addresses("kept.ct."), [ADDRESS]);

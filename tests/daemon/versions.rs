@@ -351,7 +351,7 @@ fn an_upload_does_not_go_on_in_a_new_connection() {
     daemon.call(&stage(Some(b"genesis"))).unwrap();
 
     let failure = daemon.call(&stage(None)).unwrap_err();
-    assert!(failure.message.contains("was interrupted"), "{failure}");
+    assert!(failure.to_string().contains("was interrupted"), "{failure}");
 }
 
 #[test]

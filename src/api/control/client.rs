@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::message::message;
 use djdns_os::{control_socket, control_socket::Stream, signals};
 
 use super::{
@@ -145,9 +146,11 @@ pub fn is_silence(error: &io::Error) -> bool {
 /// Describes why a request was not sent: it is too large, or the connection is lost.
 fn to_send_failure(error: io::Error) -> Failure {
     match error.kind() {
-        io::ErrorKind::InvalidInput => Failure::refused(format!(
-            "the request is too large: {error}\nNothing was changed. Split it into smaller requests"
-        )),
+        io::ErrorKind::InvalidInput => Failure::refused(
+            message!("the request is too large: {error}"; "Nothing was changed")
+                .step("Split it into smaller requests")
+                .joined(". "),
+        ),
         _ => connection_lost_failure(error),
     }
 }
@@ -183,7 +186,10 @@ mod tests {
         let mut client = Client::connect_with_timeout(dir.path(), SHORT).unwrap().unwrap();
         let failure = client.greet().unwrap_err();
         assert_eq!(failure.kind, crate::failure::FailureKind::Unreachable);
-        assert!(failure.message.contains("no response for 15 s, it may be stopped"), "{failure}");
+        assert!(
+            failure.to_string().contains("no response for 15 s, it may be stopped"),
+            "{failure}"
+        );
     }
 
     /// macOS refuses a connection when the backlog is full.

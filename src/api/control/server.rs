@@ -16,7 +16,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::util::mutex::lock;
+use djdns_base::util::{message::message, mutex::lock};
 use djdns_os::{
     control_socket,
     control_socket::{AsyncListener, Listener, Stream},
@@ -180,9 +180,9 @@ fn admit_client(stream: Stream, clients: &Arc<AtomicUsize>) -> io::Result<(Strea
 fn send_answer(out: &mut Stream, answer: Result<Response, Failure>) -> io::Result<()> {
     match write_message(out, &Reply::Done(answer)) {
         Err(error) if error.kind() == io::ErrorKind::InvalidInput => {
-            let failure = Failure::refused(format!(
-                "the response is too large: {error}\nRequest less data at a time"
-            ));
+            let failure = Failure::refused(
+                message!("the response is too large: {error}").step("Request less data at a time"),
+            );
             write_message(out, &Reply::Done(Err(failure)))
         }
         sent => sent,
@@ -448,7 +448,7 @@ mod tests {
             let mut conversation = Conversation::begin(&request, disk_wait);
             let Reply::Done(answer) = conversation.next_reply() else { panic!("it keeps waiting") };
             assert!(
-                answer.is_err_and(|failure| failure.message.contains("disk has not responded"))
+                answer.is_err_and(|failure| failure.to_string().contains("disk has not responded"))
             );
             conversation
         };
@@ -477,6 +477,6 @@ mod tests {
         let Some(Reply::Done(Err(failure))) = read_message(&mut client).unwrap() else {
             panic!("no failure")
         };
-        assert!(failure.message.contains(env!("CARGO_PKG_VERSION")), "{failure}");
+        assert!(failure.to_string().contains(env!("CARGO_PKG_VERSION")), "{failure}");
     }
 }

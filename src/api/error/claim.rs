@@ -9,7 +9,7 @@ use djdns_page::{
 use crate::failure::Failure;
 
 /// Why a name cannot be claimed or changed.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum ClaimError {
     /// This machine has no key for the name.
     NotClaimed { name: Name },

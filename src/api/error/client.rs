@@ -1,8 +1,11 @@
 //! The error of the client library.
 
-use std::{fmt::Display, io, path::PathBuf};
+use std::{io, path::PathBuf};
 
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{Message, ToMessage},
+};
 
 use super::successor::SuccessorError;
 use crate::failure::{Failure, FailureKind};
@@ -132,6 +135,9 @@ pub enum ClientError {
         /// What is at stake, and how to agree.
         message: String,
     },
+    /// One of the variants that have only a text, with the message that the text is made from. The library returns the variant.
+    #[doc(hidden)]
+    Explained { variant: Box<ClientError>, message: Message },
 }
 
 /// The class of a [`ClientError`].
@@ -152,7 +158,7 @@ pub enum ErrorKind {
 impl ClientError {
     /// The class of the error.
     pub fn kind(&self) -> ErrorKind {
-        match self {
+        match self.variant() {
             ClientError::NoDaemon { .. } => ErrorKind::Unreachable,
             ClientError::InvalidInput(_) => ErrorKind::InvalidInput,
             ClientError::Cancelled => ErrorKind::Cancelled,
@@ -166,8 +172,8 @@ impl ClientError {
         }
     }
 
-    /// An error of kind [`ErrorKind::Refused`] with this message, for implementations of `Ui`.
-    pub fn refused(message: impl Display) -> ClientError {
+    /// An error of kind [`ErrorKind::Refused`] for implementations of `Ui`. `message` is anything that implements `Display`.
+    pub fn refused(message: impl ToMessage) -> ClientError {
         Failure::refused(message).into()
     }
 
@@ -178,13 +184,47 @@ impl ClientError {
     }
 
     #[doc(hidden)]
-    pub fn not_found(message: impl Display) -> ClientError {
+    pub fn not_found(message: impl ToMessage) -> ClientError {
         Failure::not_found(message).into()
     }
 
     #[doc(hidden)]
-    pub fn invalid(message: impl Display) -> ClientError {
-        ClientError::InvalidInput(message.to_string())
+    pub fn invalid(message: impl ToMessage) -> ClientError {
+        ClientError::explained(message.to_message(), ClientError::InvalidInput)
+    }
+
+    /// Makes a variant from the text of a message, and keeps the message for the faces.
+    #[doc(hidden)]
+    pub fn explained(message: Message, variant: impl FnOnce(String) -> ClientError) -> ClientError {
+        ClientError::Explained { variant: Box::new(variant(message.to_text())), message }
+    }
+
+    /// The documented variant. Match this, and not the error itself, to find a variant that has only a text.
+    #[doc(hidden)]
+    pub fn variant(&self) -> &ClientError {
+        match self {
+            ClientError::Explained { variant, .. } => variant,
+            other => other,
+        }
+    }
+
+    /// The error as the library returns it.
+    #[doc(hidden)]
+    pub fn into_variant(self) -> ClientError {
+        match self {
+            ClientError::Explained { variant, .. } => *variant,
+            other => other,
+        }
+    }
+
+    /// Turns a missing consent into the variant by which programs know this risk.
+    #[doc(hidden)]
+    pub fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
+        if matches!(self.variant(), ClientError::NoConsent { .. }) {
+            ClientError::explained(self.message(), variant)
+        } else {
+            self
+        }
     }
 }
 
@@ -205,16 +245,5 @@ impl From<SuccessorError> for ClientError {
 impl From<Failure> for ClientError {
     fn from(failure: Failure) -> ClientError {
         ClientError::Failed(failure)
-    }
-}
-
-impl ClientError {
-    /// Turns a missing consent into the variant by which programs know this risk.
-    #[doc(hidden)]
-    pub fn map_no_consent(self, variant: impl FnOnce(String) -> ClientError) -> ClientError {
-        match self {
-            ClientError::NoConsent { message } => variant(message),
-            other => other,
-        }
     }
 }

@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use crate::failure::Failure;
+use djdns_base::util::people::DisplayNames;
+
+use crate::{failure::Failure, problem::Problem};
 
 /// Why the daemon cannot handle a request.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum DaemonError {
     /// The request needs a daemon.
     NotRunning,
@@ -45,5 +47,12 @@ impl From<DaemonError> for Failure {
             FileNotLost { .. } => Failure::not_found(error),
             NotRunning | ConnectionLost { .. } | DiskHangs { .. } => Failure::unreachable(error),
         }
+    }
+}
+
+/// A request that a problem stands in the way of.
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Failure {
+        Failure::refused(problem.message(&DisplayNames::unnamed()))
     }
 }

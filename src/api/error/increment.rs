@@ -7,7 +7,7 @@ use djdns_page::{bundle::BundleRefusal, name::Name};
 use crate::failure::Failure;
 
 /// Why an incremental bundle was not written, or not taken.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum IncrementError {
     /// The file is cut off or damaged.
     Damaged(BundleRefusal),

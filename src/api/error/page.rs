@@ -5,8 +5,11 @@ use djdns_page::name::Name;
 
 use crate::{failure::Failure, problem::FetchProgress};
 
+/// The code of a selector that means no page on this machine.
+pub const NO_SUCH_PAGE: &str = "no-such-page";
+
 /// Why a command cannot use a page.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum PageError {
     /// No page matches.
     Unknown { selector: String },

@@ -6,7 +6,7 @@ use djdns_beacon::Short;
 use crate::{failure::Failure, peers::DhtStatus};
 
 /// Why another node or its data is not reached.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum PeerError {
     /// The node has no known address.
     NoAddress { node: Option<PublicKey> },

@@ -6,7 +6,7 @@ use djdns_page::name::{Name, Owner};
 use crate::failure::Failure;
 
 /// Why a proposal or a petition cannot be found, undone or taken.
-#[derive(Clone, Debug, thiserror::Error)]
+#[derive(Clone, Debug)]
 pub enum ProposalError {
     /// No open or recent operation has this prefix.
     NoOperation { page: Name, prefix: String },

@@ -19,6 +19,6 @@ pub enum SealError {
 
 impl From<SealError> for Failure {
     fn from(error: SealError) -> Failure {
-        Failure::refused(error)
+        Failure::refused(error.message())
     }
 }

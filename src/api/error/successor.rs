@@ -1,6 +1,6 @@
 //! Failures of a switch to a successor.
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::Message};
 use djdns_page::name::{Name, Owner};
 
 /// Why a user cannot switch to a successor, or back.
@@ -38,7 +38,7 @@ pub enum SuccessorError {
     ParentMissing,
     ParentNotAsked {
         name: Name,
-        cause: String,
+        cause: Message,
     },
     NotMemberOfBoth {
         key: PublicKey,
@@ -50,7 +50,7 @@ pub enum SuccessorError {
     /// A renewal was founded, but no key of the user could sign for it.
     NotSigned {
         page: Id,
-        cause: String,
+        cause: Message,
     },
     /// A renewal was founded although members endorse this many other pages.
     HasRivals {

@@ -10,10 +10,6 @@ use djdns_page::name::Name;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize, Serializer};
 
-/// Why a running daemon has no peers, and what to do. Every command that needs them says so.
-pub const PEERS_OFF_MESSAGE: &str = "peer connections are off\n\
-     Restart the daemon without `--listen off` or `listen = \"off\"` below [peers], or with a free port";
-
 /// A connected peer.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Peer {

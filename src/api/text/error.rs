@@ -1,4 +1,4 @@
-//! The sentences of failures and notes, in one file for each area. [`crate::error`] has their data.
+//! The messages of failures and notes, in one file for each area. [`crate::error`] has their data.
 
 pub mod action;
 pub(crate) mod claim;
@@ -9,7 +9,7 @@ pub(crate) mod link;
 pub mod note;
 pub(crate) mod owner;
 pub(crate) mod page;
-pub(crate) mod peer;
+pub mod peer;
 mod plan;
 pub(crate) mod proposal;
 mod request;

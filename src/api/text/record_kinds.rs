@@ -1,6 +1,9 @@
 //! Records in everyday words: their kinds, the fields of their forms, and their descriptions.
 
-use djdns_base::util::plural::{format_count, size};
+use djdns_base::util::{
+    message::{Message, message, step},
+    plural::{format_count, size},
+};
 use djdns_page::{
     name::Name,
     rdata::{AgentEntry, Album, SiteRecord},
@@ -223,19 +226,17 @@ fn reverse_zone(name: &Name) -> Option<Name> {
 }
 
 /// Why a name cannot be changed.
-pub fn explain_name_outside_pages(name: &Name) -> String {
+pub fn explain_name_outside_pages(name: &Name) -> Message {
+    let outside = message!("{} is in none of your pages", super::display_domain(name));
     if let Some(zone) = reverse_zone(name) {
-        return format!(
-            "{} is in none of your pages\nIts zone needs a page of its own: `djdns found {} --alone`",
-            super::display_domain(name),
-            quote_page_name(zone)
-        );
+        return outside
+            .step(step!("Its zone needs a page of its own: " ["djdns found {} --alone", quote_page_name(zone)]));
     }
 
-    format!(
-        "{} is in none of your pages\nA name ends in the name of its page, which `djdns names` shows. For a new page: `djdns found NAME --alone`",
-        super::display_domain(name)
-    )
+    outside
+        .step(step!("A name ends in the name of its page, which " ["djdns names"] " shows"))
+        .step(step!("For a new page: "["djdns found NAME --alone"]))
+        .joined(". ")
 }
 
 fn describe_album(album: Album) -> String {

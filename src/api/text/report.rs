@@ -4,10 +4,13 @@ use std::fmt::{self, Display, Formatter};
 
 use djdns_base::{
     limits::TOO_LARGE_MESSAGE,
-    util::people::{DisplayNames, DisplayWithNames, display_unnamed},
+    util::{
+        message::{Message, display_message, message, step},
+        people::{DisplayNames, DisplayWithNames, display_unnamed},
+    },
 };
 
-use super::shell_word::shell_quote;
+use super::{shell_word::shell_quote, steps};
 use crate::{
     freshness::{FreshnessReason, PageFreshness},
     page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
@@ -64,32 +67,38 @@ impl DisplayWithNames for PageFreshness {
     }
 }
 
-impl Display for JoinProgress {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+display_message!(JoinProgress);
+
+impl JoinProgress {
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
         use JoinProgress::*;
         match self {
             LightCopy => {
-                write!(f, "a light copy is here. Peers send its names when queries need them")
+                message!("a light copy is here. Peers send its names when queries need them")
             }
-            Fetched { is_in_sync: true } => write!(f, "the page is here, and is kept in sync"),
+            Fetched { is_in_sync: true } => message!("the page is here, and is kept in sync"),
             Fetched { is_in_sync: false } => {
-                write!(f, "the page is here. Its open proposals are still being fetched")
+                message!("the page is here. Its open proposals are still being fetched")
             }
-            Running(progress) => write!(f, "{progress}. `djdns status` shows the progress"),
-            Delayed { trusted_as: None, cause } => write!(f, "{cause}"),
-            Delayed { trusted_as: Some(name), cause } => write!(
-                f,
-                "{cause}. Names below {name} do not resolve until then. `djdns page forget {name} --untrust` \
-                 withdraws the trust"
-            ),
+            Running(progress) => {
+                message!("{progress}").step(steps::status_shows("the progress")).joined(". ")
+            }
+            Delayed { trusted_as: None, cause } => message!("{cause}"),
+            Delayed { trusted_as: Some(name), cause } => {
+                message!("{cause}"; "Names below {name} do not resolve until then")
+                    .joined(". ")
+                    .step(step!(["djdns page forget {name} --untrust"] " withdraws the trust"))
+                    .joined(". ")
+            }
             Wanted {
                 progress: FetchProgress::SendsRefused | FetchProgress::PacketsTooLarge,
                 unreached: Some(problem),
-            } => {
-                write!(f, "{problem}")
+            } => problem.message(&DisplayNames::unnamed()),
+            Wanted { progress, unreached: None } => progress.message(),
+            Wanted { progress, unreached: Some(problem) } => {
+                progress.message().and("; ").because(problem.message(&DisplayNames::unnamed()))
             }
-            Wanted { progress, unreached: None } => write!(f, "{progress}"),
-            Wanted { progress, unreached: Some(problem) } => write!(f, "{progress}; {problem}"),
         }
     }
 }

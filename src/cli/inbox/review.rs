@@ -93,7 +93,7 @@ pub(super) fn run(
         context.release_data_dir();
         result.inspect_err(|error| {
             if error.kind() != ErrorKind::Cancelled {
-                output::print_note(&format!("error: {error}"));
+                output::print_message("error: ", &error.message());
             }
         })
     })

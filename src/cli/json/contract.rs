@@ -4,6 +4,7 @@
 //! manual's page is generated.
 
 use clap::{Command, builder::CommandExt};
+use djdns_api::message_json::MessageJson;
 use djdns_client::{ClientError, ErrorKind};
 use schemars::{JsonSchema, Schema, SchemaGenerator, generate::SchemaSettings};
 use serde::Serialize;
@@ -62,6 +63,8 @@ pub(crate) struct ContractJson {
     commands: Vec<CommandJson>,
     /// The schema of a failure.
     failure: Schema,
+    /// The schema of the field `warnings`, which any printed object can have.
+    warnings: Schema,
     /// The schemas to which the others refer (JSON Schema 2020-12).
     #[serde(rename = "$defs")]
     definitions: Map<String, Value>,
@@ -94,6 +97,8 @@ struct ErrorJson {
     kind: FailureKindJson,
     /// As on standard error. It may change between versions.
     message: String,
+    #[serde(flatten)]
+    parts: MessageJson,
 }
 
 /// Later versions may add kinds.
@@ -117,7 +122,7 @@ enum FailureKindJson {
 impl From<&ClientError> for FailureJson {
     fn from(error: &ClientError) -> FailureJson {
         use ClientError::*;
-        let kind = match (error, error.kind()) {
+        let kind = match (error.variant(), error.kind()) {
             (
                 NoConsent { .. }
                 | OnlyCopy { .. }
@@ -131,9 +136,9 @@ impl From<&ClientError> for FailureJson {
             (_, ErrorKind::Unreachable) => FailureKindJson::Unreachable,
             (_, ErrorKind::Refused | ErrorKind::Cancelled) => FailureKindJson::Refused,
         };
-        FailureJson {
-            error: ErrorJson { kind, message: output::shorten_long_words(&error.to_string()) },
-        }
+        let message = output::describe_error(error);
+        let parts = MessageJson::for_error(error, &message);
+        FailureJson { error: ErrorJson { kind, message: message.to_text(), parts } }
     }
 }
 
@@ -144,7 +149,8 @@ pub(crate) fn describe_commands(program: &Command) -> ContractJson {
     collect_commands(program, "", &mut generator, &mut commands);
 
     let failure = generator.subschema_for::<FailureJson>();
-    ContractJson { commands, failure, definitions: generator.take_definitions(true) }
+    let warnings = generator.subschema_for::<Vec<MessageJson>>();
+    ContractJson { commands, failure, warnings, definitions: generator.take_definitions(true) }
 }
 
 fn collect_commands(

@@ -336,7 +336,7 @@ fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
                  If the key may have been copied, replace it with a new key",
             path.display(),
             permissions::mode_note(permissions::mode(&meta)),
-            permissions::private_command(path)
+            permissions::private_step(path).to_text()
         )));
     }
     let text = file::read_text(&mut file).map_err(|error| match error.kind() {
@@ -381,7 +381,9 @@ mod tests {
         assert_eq!(fs::read_dir(&ring.dir).unwrap().count(), 3, "the key, its list and the lock");
         assert!(ring.find("Alice").unwrap().is_none());
         permissions::make_public(&stored.path).unwrap();
-        assert!(said(ring.get("alice")).contains(&permissions::private_command(&stored.path)));
+        assert!(
+            said(ring.get("alice")).contains(&permissions::private_step(&stored.path).to_text())
+        );
     }
 
     #[test]

@@ -378,7 +378,8 @@ pub fn parse_invitation(words: &[String]) -> Result<Invitation> {
     let line = words.join(" ");
     let invitation = line.parse().map_err(|refusal| wrong_command_error(words, refusal))?;
 
-    KnownSeal::find(&line).map_err(|_| ClientError::invalid(InvitationRefusal::Damaged))?;
+    KnownSeal::find(&line)
+        .map_err(|_| ClientError::invalid(InvitationRefusal::Damaged.message()))?;
     Ok(invitation)
 }
 
@@ -392,6 +393,6 @@ fn wrong_command_error(words: &[String], refusal: InvitationRefusal) -> ClientEr
     } else if is_foreign && last.parse::<Code>().is_ok() {
         ActionError::BeaconAsInvitation { code: last }.into()
     } else {
-        ClientError::invalid(refusal)
+        ClientError::invalid(refusal.message())
     }
 }

@@ -192,7 +192,7 @@ impl Client {
     ) -> Option<LinkSubmission> {
         let name = new.name.clone();
         self.request_successor_link(new, key).unwrap_or_else(|error| {
-            self.report_omission(SuccessorError::ParentNotAsked { name, cause: error.to_string() });
+            self.report_omission(SuccessorError::ParentNotAsked { name, cause: error.message() });
             None
         })
     }

@@ -200,7 +200,7 @@ impl Client {
                 Err(error)
             }
             Err(error) => {
-                self.report_omission(SuccessorError::NotSigned { page, cause: error.to_string() });
+                self.report_omission(SuccessorError::NotSigned { page, cause: error.message() });
                 Ok(None)
             }
             key => key,

@@ -180,7 +180,7 @@ impl Client {
             let options = SwitchOptions { key: key.map(str::to_owned), ..SwitchOptions::default() };
             // The page is trusted already, and a script that joins has never needed a passphrase.
             if let Err(error) = self.switch_to_successor(old, trusted.page, &options) {
-                self.warn(SuccessorError::NotSigned { page: old, cause: error.to_string() });
+                self.warn(SuccessorError::NotSigned { page: old, cause: error.message() });
             }
         }
     }

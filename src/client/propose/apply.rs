@@ -181,7 +181,7 @@ fn leave_out_hidden_names(
 
     difference.entries.retain(|entry| hidden.binary_search(&entry.owner).is_err());
     let names = format_first_names(to_strings(&hidden).iter().map(String::as_str));
-    client.report_omission(PlanNote::HiddenNames(names).to_string());
+    client.report_omission(PlanNote::HiddenNames(names));
     Ok(())
 }
 

@@ -75,7 +75,10 @@ impl Client {
 
         let size = match self.size_batch(page, &author, members.len(), new.len()) {
             // A script may repeat the command while its batch is open.
-            Err(ClientError::NoFreeSlot { .. }) if has_approved_some => {
+            Err(error)
+                if has_approved_some
+                    && matches!(error.variant(), ClientError::NoFreeSlot { .. }) =>
+            {
                 let waiting = Some(member_batch::waiting_for_slots(new.len()));
                 BatchSize { open: 0, new: 0, waiting, seal_interval: 0 }
             }

@@ -1,6 +1,7 @@
 //! Stores the files that a client adds, singly or many in one run, and reads stored content.
 
 use djdns_api::{content::AddedFile, control::calls::content as calls, failure::Failure};
+use djdns_base::util::message::message;
 use djdns_content::limits::CONTENT_PIECE_BYTES;
 use djdns_node::Node;
 use djdns_page::entry::Rdata;
@@ -22,21 +23,21 @@ struct ImportSession {
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::BeginFile| {
-        let file = cx.node.content()?.add(cx.node.new_log_nonce()).map_err(Failure::refused)?;
+        let file = cx.node.content()?.add(cx.node.new_log_nonce())?;
         cx.session.transfer::<ImportSession>().incoming = Some(file);
         Ok(())
     });
     handlers.add(|cx, calls::AppendToFile { bytes }| {
         let mut file =
             cx.session.transfer::<ImportSession>().incoming.take().ok_or_else(no_file_error)?;
-        file.write(&bytes.0).map_err(Failure::refused)?;
+        file.write(&bytes.0)?;
         cx.session.transfer::<ImportSession>().incoming = Some(file);
         Ok(())
     });
     handlers.add(|cx, calls::FinishFile| {
         let file =
             cx.session.transfer::<ImportSession>().incoming.take().ok_or_else(no_file_error)?;
-        let stored = cx.node.content()?.finish(file, cx.node.now()).map_err(Failure::refused)?;
+        let stored = cx.node.content()?.finish(file, cx.node.now())?;
         Ok(AddedFile {
             content: stored.content,
             size: stored.tree.size(),
@@ -54,7 +55,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReadContent { content, at }| {
         let piece = u32::try_from(at / CONTENT_PIECE_BYTES as u64).unwrap_or(u32::MAX);
         let bytes = cx.node.content()?.proved_piece(&content, piece, cx.node.now());
-        let bytes = bytes.map_err(Failure::refused)?.unwrap_or_default();
+        let bytes = bytes?.unwrap_or_default();
         let from = ((at % CONTENT_PIECE_BYTES as u64) as usize).min(bytes.len());
         Ok(Rdata(bytes[from..].into()))
     });
@@ -85,19 +86,18 @@ impl ImportSession {
             *self = ImportSession::default();
         }
         if part.is_first {
-            self.incoming = Some(store.add(node.new_log_nonce()).map_err(Failure::refused)?);
+            self.incoming = Some(store.add(node.new_log_nonce())?);
         }
 
         let incoming = self.incoming.take().filter(|_| part.file == self.count);
         let mut incoming = incoming.ok_or_else(interrupted_error)?;
-        incoming.write(&part.bytes.0).map_err(Failure::refused)?;
+        incoming.write(&part.bytes.0)?;
         if !part.is_last {
             self.incoming = Some(incoming);
             return Ok(None);
         }
 
-        let staged =
-            store.stage(&mut self.batch, incoming, node.now()).map_err(Failure::refused)?;
+        let staged = store.stage(&mut self.batch, incoming, node.now())?;
         self.count += 1;
         Ok(Some(AddedFile {
             content: staged.content,
@@ -110,7 +110,7 @@ impl ImportSession {
         if files != self.count {
             return Err(interrupted_error());
         }
-        node.content()?.commit(&mut self.batch, node.now()).map_err(Failure::refused)?;
+        node.content()?.commit(&mut self.batch, node.now())?;
         self.committed = files;
         Ok(())
     }
@@ -119,12 +119,14 @@ impl ImportSession {
 /// Earlier files went to another connection, which took its batch with it.
 fn interrupted_error() -> Failure {
     Failure::refused(
-        "the connection to the daemon was interrupted while files were being stored\nRun the command again",
+        message!("the connection to the daemon was interrupted while files were being stored")
+            .step("Run the command again"),
     )
 }
 
 fn no_file_error() -> Failure {
     Failure::refused(
-        "the connection to the daemon was interrupted while a file was being stored\nRun the command again",
+        message!("the connection to the daemon was interrupted while a file was being stored")
+            .step("Run the command again"),
     )
 }

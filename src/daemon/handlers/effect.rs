@@ -209,7 +209,8 @@ fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &I
     match operations::find_operation_state(page, id) {
         Some(_) => {
             ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
-                .to_string()
+                .message()
+                .to_text()
         }
         None => format!("{short} ({change}) never took effect. There is nothing to undo"),
     }

@@ -5,6 +5,7 @@ use djdns_api::{
     failure::Failure,
     page::BundlePart,
 };
+use djdns_base::util::message::message;
 use djdns_governance::Governance;
 use djdns_node::{
     Node,
@@ -90,7 +91,8 @@ impl ExportState {
         let part = read_bundle_part(node, page, from);
         if log_id()? != first {
             return Err(Failure::refused(
-                "the page's log was rewritten while it was exported\nRun the command again",
+                message!("the page's log was rewritten while it was exported")
+                    .step("Run the command again"),
             ));
         }
         let has_more = matches!(part, Ok((_, Some(_))));

@@ -11,7 +11,11 @@ use djdns_api::{
     problem::{Problem, ProblemKind, Remedy, StaleReason},
     report::{FollowReport, PageSummary},
 };
-use djdns_base::{id::Id, time::Timestamp};
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::message::{message, step},
+};
 use djdns_dns::MissingPage;
 use djdns_governance::{Governance, limits::BASIS_POINTS};
 use djdns_node::{Progress, follow_policy};
@@ -67,13 +71,13 @@ pub(super) fn change_copy(
 
 fn check_light_copy_allowed(api: Api<'_>, name: Option<&Name>) -> Result<(), Failure> {
     if api.node.forbids_light_copies() {
-        return Err(Failure::refused(
-            "the configuration forbids light copies\nRemove `light-copies = false` from [peers], or leave out --light",
-        ));
+        return Err(Failure::refused(message!("the configuration forbids light copies").step(
+            step!("Remove `light-copies = false` from [peers], or leave out " {"--light"}),
+        )));
     }
     if name.is_some_and(Name::is_root) {
         return Err(Failure::refused(
-            "the root page cannot be a light copy\nIts peers would learn about queries for names outside all pages",
+            message!("the root page cannot be a light copy"; "Its peers would learn about queries for names outside all pages"),
         ));
     }
     Ok(())

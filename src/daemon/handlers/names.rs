@@ -9,7 +9,10 @@ use djdns_api::{
     problem::{NameProblem, Problem, ProblemKind, Remedy},
     text::shell_word::quote_page_name,
 };
-use djdns_base::{id::Id, util::sort::CompactSort};
+use djdns_base::{
+    id::Id,
+    util::{message::message, sort::CompactSort},
+};
 use djdns_dns::{Answer, Rcode, Source, View, query_name::QueryName};
 use djdns_governance::{Governance, State};
 use djdns_node::{
@@ -202,10 +205,7 @@ fn delete_page_entries(node: &Node, key: &NameKey) -> Result<(), Failure> {
     for part in names.chunks(OPEN_OPERATIONS_DEFAULT as usize) {
         let changes: Vec<_> = part.iter().cloned().map(RecordUpdate::DeleteName).collect();
         node.apply_own_changes(&key.page(), &changes).map_err(|refusal| {
-            Failure::refused(format!(
-                "{} is not released, because its records cannot be deleted\n{refusal}",
-                key.name()
-            ))
+            Failure::refused(message!("{} is not released, because its records cannot be deleted", key.name(); "{refusal}"))
         })?;
     }
     Ok(())
@@ -319,7 +319,7 @@ pub fn find_problems(node: &Node) -> Vec<Problem> {
         // The list of lost files has this problem.
         Err(_) if node.store.is_file_lost(files::NAME_KEYS) => {}
         Err(failure) => {
-            problems.push(NameProblem::KeysUnreadable { cause: failure.message }.into());
+            problems.push(NameProblem::KeysUnreadable { cause: failure.to_string() }.into());
         }
         Ok(keys) => {
             for key in keys.iter().filter(|key| !node.loading.is_pending(&key.page())) {

@@ -23,7 +23,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReloadConfig| {
         cx.session.require_operator()?;
         let refusal = cx.api.require_daemon()?.reload_config();
-        refusal.map_or(Ok(()), |problem| Err(Failure::refused(problem)))
+        refusal.map_or(Ok(()), |problem| Err(problem.into()))
     });
     handlers.add(|cx, calls::ConfirmClock| cx.node.confirm_clock());
     handlers.add(|cx, calls::ReadStats| {

@@ -157,8 +157,7 @@ fn keep_stored_history(node: &Node, id: &Id, known: KnownSeal) -> Result<(), Fai
     }
 
     let left = node.lock_state().forks_of(id);
-    let message = forks::fork_message(page.page().name(), id, &left);
-    message.map_or(Ok(()), |message| Err(Failure::refused(message)))
+    forks::fork_refusal(page.page().name(), id, &left).map_or(Ok(()), Err)
 }
 
 /// Fails if a page has a false seal. A full check first asks peers for the holes that a chosen page must not have.

@@ -6,6 +6,7 @@ use std::{
 };
 
 use djdns_api::{control::server::Takeover, failure::Failure};
+use djdns_base::util::message::message;
 use djdns_os::control_socket;
 
 /// The state of a transfer that takes several calls. Its type belongs to the handlers of those calls.
@@ -39,8 +40,8 @@ impl SessionState {
             return Ok(());
         }
         Err(Failure::refused(
-            "this account may not change the daemon's settings\n\
-             Run the command as the daemon's user, or with administrator rights",
+            message!("this account may not change the daemon's settings")
+                .step("Run the command as the daemon's user, or with administrator rights"),
         ))
     }
 

@@ -120,7 +120,7 @@ fn changes_that_cannot_count_are_refused() {
     let mut check = |said: &[_], expect: &str| {
         let failure = home.submit(said).unwrap_err();
         assert_eq!(failure.kind, FailureKind::Refused);
-        assert!(failure.message.contains(expect), "{failure}");
+        assert!(failure.to_string().contains(expect), "{failure}");
     };
     check(
         &[&change],
@@ -173,23 +173,23 @@ fn missing_things_are_reported_as_not_found() {
     let mut home = home();
     let check = |failure: Failure, expect: &str| {
         assert_eq!(failure.kind, FailureKind::NotFound);
-        assert!(failure.message.contains(expect), "{failure}");
+        assert!(failure.to_string().contains(expect), "{failure}");
     };
     check(home.failure(calls::ReadPage { page: "nowhere.ct".to_owned() }), "no page `nowhere.ct`");
     let find = calls::FindProposal { page: "new.ff.ct".to_owned(), prefix: "00000000".to_owned() };
-    check(home.failure(find), "no operation of new.ff.ct. starts with `00000000`");
+    check(home.failure(find), "no operation of new.ff.ct starts with `00000000`");
     check(home.failure(calls::TrustPage { name: name("x."), page: Id::ZERO }), "is not here");
     let ballot = home.ballot("new.ff.ct", &key(1), Id::ZERO, Approve);
     let failure = home.submit(&[&ballot]).unwrap_err();
     assert_eq!(failure.kind, FailureKind::NotFound);
-    assert!(failure.message.contains("there is no operation 0000"), "{failure}");
+    assert!(failure.to_string().contains("there is no operation 0000"), "{failure}");
     let foreign = found("other.ct", ZONE, "").0;
     let mut other = Home::new();
     other.admit(found("other.ct", ZONE, "").1, vec![]).unwrap();
     let change = other.change("other.ct", &key(1), "brick", &[]);
     let failure = home.submit(&[&change]).unwrap_err();
     assert_eq!(failure.kind, FailureKind::NotFound);
-    assert!(failure.message.contains(&foreign.id().to_string()), "{failure}");
+    assert!(failure.to_string().contains(&foreign.id().to_string()), "{failure}");
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn a_shared_name_means_the_linked_page() {
     }
     let failure = home.failure(calls::ReadPage { page: "new.ff.ct".to_owned() });
     assert_eq!(failure.kind, FailureKind::Refused);
-    assert!(ids.iter().all(|id| failure.message.contains(&id.short())), "{failure}");
+    assert!(ids.iter().all(|id| failure.to_string().contains(&id.short())), "{failure}");
     for id in ids {
         assert_eq!(home.page(&id.to_string()[..12]).page_id, id);
     }
@@ -220,7 +220,7 @@ fn a_submission_is_admitted_whole_or_not_at_all() {
     let stranger = home.ballot("new.ff.ct", &key(9), good.id(), Approve);
     let mut check = |said: &[_], expect: &str| {
         let failure = home.submit(said).unwrap_err();
-        assert!(failure.message.contains(expect), "{failure}");
+        assert!(failure.to_string().contains(expect), "{failure}");
         assert_eq!(home.resolve("brick.new.ff.ct"), ["NoError", "300 192.0.2.10"]);
         let verified = home.verify("new.ff.ct", true).unwrap();
         assert_eq!((verified.statements, home.page("new.ff.ct").open_operations), (0, 0));
@@ -233,7 +233,7 @@ fn a_submission_is_admitted_whole_or_not_at_all() {
     home.submit(&[&good, &approval, &second]).unwrap();
     assert_eq!(home.resolve("brick.new.ff.ct"), ["NoError", "60 192.0.2.20"]);
     let failure = home.submit(&[&stranger]).unwrap_err();
-    assert!(failure.message.contains("is not a participant of this page"), "{failure}");
+    assert!(failure.to_string().contains("is not a participant of this page"), "{failure}");
 }
 
 /// P6 accepts: a page at the name it is bound to.
@@ -244,7 +244,10 @@ fn a_page_is_bound_to_its_name() {
     let (page, _) = page();
     let join = |at: &str| calls::TrustPage { name: name(at), page: page.id() };
     let failure = home.failure(join("old.ff.ct"));
-    assert!(failure.message.contains("bound to the name new.ff.ct., not old.ff.ct."), "{failure}");
+    assert!(
+        failure.to_string().contains("bound to the name new.ff.ct, not old.ff.ct"),
+        "{failure}"
+    );
     link(&mut home, "wrong", &page.id());
     for _ in 0..2 {
         assert_eq!(home.resolve("brick.wrong.ff.ct"), ["ServFail"]);
@@ -262,7 +265,7 @@ fn demonstration_pages_cannot_be_imported() {
     let mut home = Home::new();
     let (file, _) = home.bundle("ff.ct");
     let failure = Home::new().carry(&file).unwrap_err();
-    assert!(failure.message.contains("never imported"), "{failure}");
+    assert!(failure.to_string().contains("never imported"), "{failure}");
 }
 
 #[test]

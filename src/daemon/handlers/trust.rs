@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use djdns_api::{
     control::calls,
-    error::page::PageError,
+    error::{files::describe_chain, page::PageError},
     failure::Failure,
     page::JoinProgress,
     problem::FetchProgress,
@@ -13,6 +13,7 @@ use djdns_api::{
 use djdns_base::{
     id::{Id, Kind},
     key::PublicKey,
+    util::message::message,
 };
 use djdns_dns::{MissingPage, query_name::QueryName};
 use djdns_governance::{
@@ -38,7 +39,7 @@ pub(super) fn register(handlers: &mut Handlers) {
         api.node.trust_in_place_of_demonstration(&name, &page, trust)
     });
     handlers.add(|cx, calls::PrepareDemonstration| {
-        cx.node.prepare_demonstration().map_err(|error| Failure::refused(format!("{error:#}")))
+        cx.node.prepare_demonstration().map_err(|error| Failure::refused(describe_chain(&*error)))
     });
     handlers.add(|cx, calls::TakeDemonstrationNotice| Ok(cx.node.take_demonstration_notice()));
     handlers.add(|cx, calls::ComparePage { name, page }| {
@@ -72,10 +73,12 @@ fn trust_and_fetch_page(
     let joining = peers.join(&MissingPage { page, name: name.clone() }, progress);
     joining.map(Some).map_err(|why| match node.set_anchor(&name, before) {
         Ok(_) => Failure::refused(format!("{page} is not trusted: {why}")),
-        Err(failure) => Failure::refused(format!(
-            "{page} cannot be fetched: {why}\n\
-             It stays trusted for {name}, because the trust could not be withdrawn: {failure}"
-        )),
+        Err(failure) => Failure::refused(
+            message!("{page} cannot be fetched: {why}").then(
+                message!("It stays trusted for {name}, because the trust could not be withdrawn: ")
+                    .because(failure.message),
+            ),
+        ),
     })
 }
 
@@ -134,10 +137,7 @@ pub(crate) fn replace_trust_anchor(
     let node = api.node;
     if let Some((other, _)) = node.name_source(name).filter(|(id, _)| ![current, page].contains(id))
     {
-        return Err(Failure::refused(format!(
-            "the page in use has changed since the comparison, so nothing was replaced\n\
-             {name} now comes from the page {other}\nRun the command again"
-        )));
+        return Err(Failure::refused(message!("the page in use has changed since the comparison, so nothing was replaced"; "{name} now comes from the page {other}").step("Run the command again")));
     }
     node.make_anchor_permanent(name, page)?;
 

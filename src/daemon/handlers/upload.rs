@@ -10,7 +10,7 @@ use djdns_api::{
     failure::Failure,
     report::ImportReport,
 };
-use djdns_base::id::Kind;
+use djdns_base::{id::Kind, util::message::message};
 use djdns_node::{
     Node, Progress, import, import::BundleImportResult, log::replay::PageLog, memory,
 };
@@ -51,7 +51,8 @@ fn stage_part(node: &Node, staged: &mut PageLog, part: StagePage) -> Result<(), 
     } else if staged.raw.genesis.is_empty() {
         // The first parts went to another connection.
         return Err(Failure::refused(
-            "the connection to the daemon was interrupted while the page was being sent\nRun the command again",
+            message!("the connection to the daemon was interrupted while the page was being sent")
+                .step("Run the command again"),
         ));
     }
 

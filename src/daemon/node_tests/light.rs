@@ -424,7 +424,7 @@ fn only_large_pages_for_queries_become_light() {
 #[test]
 fn a_page_changes_between_light_and_whole() {
     let mut lab = Lab::with_light_copy(1, hosts(1000));
-    let refusal = lab.node.select(&"ct".to_owned()).err().unwrap().message;
+    let refusal = lab.node.select(&"ct".to_owned()).err().unwrap().to_string();
     assert!(refusal.contains("light copy") && refusal.contains("page follow ct --whole"));
     lab.change(0, "n1", Some(101));
     lab.node.set_light_choice(&lab.page, Some(false)).unwrap();

@@ -200,8 +200,7 @@ fn statements_of_a_peer_are_taken_in_any_order() {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    let rows =
-        crate::handlers::audit_log::read_all_rows(&again.node, &id).map_err(|f| f.message).unwrap();
+    let rows = crate::handlers::audit_log::read_all_rows(&again.node, &id).unwrap();
     assert!(rows[1].cause.starts_with("synced from z6Mk"), "{}", rows[1].cause);
 }
 

@@ -4,8 +4,8 @@ use std::io::Write;
 
 use super::Client;
 use crate::client::{
-    Agent, AgentOffer, AgentOptions, AgentPermissions, Delivery, Mailbox, Proposal, ProposeOptions,
-    Result, Task, TaskInput, TaskOptions,
+    Agent, AgentOffer, AgentOptions, AgentPermissions, ClientError, Delivery, Mailbox, Proposal,
+    ProposeOptions, Result, Task, TaskInput, TaskOptions,
 };
 
 impl Client {
@@ -15,6 +15,7 @@ impl Client {
     /// If the name, a capability or the program is unusable, the page is not stored here, or this machine cannot confine the program.
     pub fn new_agent(&mut self, name: &str, options: &AgentOptions) -> Result<Agent> {
         djdns_agents::client::new_agent(&mut self.0, name, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns the agents of this node.
@@ -22,7 +23,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn agents(&mut self) -> Result<Vec<Agent>> {
-        djdns_agents::client::list_agents(&mut self.0)
+        djdns_agents::client::list_agents(&mut self.0).map_err(ClientError::into_variant)
     }
 
     /// Returns the agents that stored pages list: all, or only agents with this capability.
@@ -31,6 +32,7 @@ impl Client {
     /// If the node cannot be reached.
     pub fn find_agents(&mut self, capability: Option<&str>) -> Result<Vec<AgentOffer>> {
         djdns_agents::client::find_agents(&mut self.0, capability)
+            .map_err(ClientError::into_variant)
     }
 
     /// Deletes an agent with its key, messages and tasks. Asks the user first, unless `is_confirmed`.
@@ -41,6 +43,7 @@ impl Client {
     /// If there is no such agent, or the user does not consent.
     pub fn remove_agent(&mut self, name: &str, is_confirmed: bool) -> Result<Vec<AgentOffer>> {
         djdns_agents::client::remove_agent(&mut self.0, name, is_confirmed)
+            .map_err(ClientError::into_variant)
     }
 
     /// Proposes that a page lists an agent at a name. Returns `None` if the user is no participant of the page, and suggests
@@ -56,6 +59,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         djdns_agents::client::listing::list_agent(&mut self.0, page, name, agent, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Sends a message to an agent, given by name or key, and waits a few seconds for its delivery.
@@ -66,6 +70,7 @@ impl Client {
     /// If the text is empty or too long, or an agent is unknown.
     pub fn send_message(&mut self, to: &str, text: &str, from: Option<&str>) -> Result<Delivery> {
         djdns_agents::client::messages::send_message(&mut self.0, to, text, from)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns the unread messages of one agent or of all agents, and marks them as read.
@@ -74,6 +79,7 @@ impl Client {
     /// If there is no such agent.
     pub fn messages(&mut self, agent: Option<&str>, include_read: bool) -> Result<Mailbox> {
         djdns_agents::client::messages::list_messages(&mut self.0, agent, include_read)
+            .map_err(ClientError::into_variant)
     }
 
     /// Deletes the read messages of one agent or of all agents, and returns their number.
@@ -82,6 +88,7 @@ impl Client {
     /// If there is no such agent.
     pub fn clear_messages(&mut self, agent: Option<&str>) -> Result<usize> {
         djdns_agents::client::messages::clear_messages(&mut self.0, agent)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns the permissions of an agent with a program.
@@ -90,6 +97,7 @@ impl Client {
     /// If there is no such agent, or it has no program.
     pub fn agent_permissions(&mut self, name: &str) -> Result<AgentPermissions> {
         djdns_agents::client::permissions::agent_permissions(&mut self.0, name)
+            .map_err(ClientError::into_variant)
     }
 
     /// Changes the permissions of an agent with a program, and returns all of them. Running tasks keep their access.
@@ -105,6 +113,7 @@ impl Client {
         permissions: &AgentPermissions,
     ) -> Result<AgentPermissions> {
         djdns_agents::client::permissions::restrict_agent(&mut self.0, name, permissions)
+            .map_err(ClientError::into_variant)
     }
 
     /// Gives a task to an agent with this capability, and returns without waiting for the result.
@@ -121,6 +130,7 @@ impl Client {
         options: &TaskOptions,
     ) -> Result<Task> {
         djdns_agents::client::tasks::start_task(&mut self.0, capability, input, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns the task that the user gave, by id prefix.
@@ -128,7 +138,7 @@ impl Client {
     /// # Errors
     /// If no task or several tasks have the prefix.
     pub fn task(&mut self, id: &str) -> Result<Task> {
-        djdns_agents::client::tasks::read_task(&mut self.0, id)
+        djdns_agents::client::tasks::read_task(&mut self.0, id).map_err(ClientError::into_variant)
     }
 
     /// Waits until a task has ended. Calls `on_poll` with the task's state until then.
@@ -144,6 +154,7 @@ impl Client {
         djdns_agents::client::tasks::wait_for_task(&mut self.0, task, &mut |_, task| {
             on_poll(&for_callback, task);
         })
+        .map_err(ClientError::into_variant)
     }
 
     /// Writes the result of a task. Returns `false` if the task has no result.
@@ -152,6 +163,7 @@ impl Client {
     /// If the result is damaged, or cannot be read or written.
     pub fn write_task_result(&mut self, task: &Task, out: &mut dyn Write) -> Result<bool> {
         djdns_agents::client::tasks::write_task_result(&mut self.0, task, out)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns all tasks that the user's agents gave or received.
@@ -159,7 +171,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn tasks(&mut self) -> Result<Vec<Task>> {
-        djdns_agents::client::tasks::list_tasks(&mut self.0)
+        djdns_agents::client::tasks::list_tasks(&mut self.0).map_err(ClientError::into_variant)
     }
 
     /// Cancels a task that one of the user's agents gave or received, by id prefix.
@@ -167,7 +179,7 @@ impl Client {
     /// # Errors
     /// As [`Client::task`].
     pub fn cancel_task(&mut self, id: &str) -> Result<Task> {
-        djdns_agents::client::tasks::cancel_task(&mut self.0, id)
+        djdns_agents::client::tasks::cancel_task(&mut self.0, id).map_err(ClientError::into_variant)
     }
 
     /// Deletes the tasks that have ended, with their results, and returns their number.
@@ -175,6 +187,6 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn clear_tasks(&mut self) -> Result<usize> {
-        djdns_agents::client::tasks::clear_tasks(&mut self.0)
+        djdns_agents::client::tasks::clear_tasks(&mut self.0).map_err(ClientError::into_variant)
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Client;
-use crate::client::{BlockChange, BlockList, Blocking, Name, Result, Timestamp};
+use crate::client::{BlockChange, BlockList, Blocking, ClientError, Name, Result, Timestamp};
 
 impl Client {
     /// Returns what the daemon blocks, and the state of its lists. Without a daemon, it returns what is stored.
@@ -11,7 +11,7 @@ impl Client {
     /// # Errors
     /// If the daemon cannot be reached, or the configuration is invalid.
     pub fn blocking(&mut self) -> Result<Blocking> {
-        self.0.blocking()
+        self.0.blocking().map_err(ClientError::into_variant)
     }
 
     /// Blocks a name and the names below it, in place of an exception for that name.
@@ -34,7 +34,7 @@ impl Client {
     /// # Errors
     /// If the configuration cannot be written, or the daemon refuses it.
     pub fn block_name(&mut self, name: &Name) -> Result<BlockChange> {
-        self.0.block_name(name)
+        self.0.block_name(name).map_err(ClientError::into_variant)
     }
 
     /// Allows a name and the names below it, whatever the lists say. It replaces a block of that name.
@@ -42,7 +42,7 @@ impl Client {
     /// # Errors
     /// As [`Client::block_name`].
     pub fn allow_name(&mut self, name: &Name) -> Result<BlockChange> {
-        self.0.allow_name(name)
+        self.0.allow_name(name).map_err(ClientError::into_variant)
     }
 
     /// Adds the blocklist of a URL or a path. The daemon fetches it first, which may take minutes.
@@ -52,7 +52,7 @@ impl Client {
     /// # Errors
     /// If the list cannot be used. Nothing is saved then. Otherwise as [`Client::block_name`].
     pub fn add_block_list(&mut self, source: &str) -> Result<BlockChange> {
-        self.0.add_block_list(source)
+        self.0.add_block_list(source).map_err(ClientError::into_variant)
     }
 
     /// Removes a blocklist by its source or its id, or else the block or the exception of a name.
@@ -60,7 +60,7 @@ impl Client {
     /// # Errors
     /// If the configuration has no such entry, or as [`Client::block_name`].
     pub fn remove_block(&mut self, entry: &str) -> Result<BlockChange> {
-        self.0.remove_block(entry)
+        self.0.remove_block(entry).map_err(ClientError::into_variant)
     }
 
     /// Updates all blocklists now. A list that fails has a [`BlockList::fault`], and keeps its earlier version.
@@ -68,7 +68,7 @@ impl Client {
     /// # Errors
     /// If no daemon runs.
     pub fn update_block_lists(&mut self) -> Result<Vec<BlockList>> {
-        self.0.update_block_lists()
+        self.0.update_block_lists().map_err(ClientError::into_variant)
     }
 
     /// Suspends all blocks for this long from now, and returns the end of the pause.
@@ -76,7 +76,7 @@ impl Client {
     /// # Errors
     /// If no daemon runs, or the duration is below a second or above seven days.
     pub fn pause_blocking(&mut self, duration: Duration) -> Result<Timestamp> {
-        self.0.pause_blocking(duration)
+        self.0.pause_blocking(duration).map_err(ClientError::into_variant)
     }
 
     /// Ends a pause. Returns whether there was one.
@@ -84,6 +84,6 @@ impl Client {
     /// # Errors
     /// If no daemon runs.
     pub fn resume_blocking(&mut self) -> Result<bool> {
-        self.0.resume_blocking()
+        self.0.resume_blocking().map_err(ClientError::into_variant)
     }
 }

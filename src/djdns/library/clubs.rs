@@ -1,10 +1,8 @@
 //! The documented methods for clubs and their people.
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    AddMachineOptions, AdmitOptions, Admitted, Applicant, Attendance, DelegateOptions,
+    AddMachineOptions, AdmitOptions, Admitted, Applicant, Attendance, ClientError, DelegateOptions,
     FoundOptions, FoundedPage, FoundingState, HostOptions, Id, JoinRequest, KeyRef, MemberMachines,
     Name, PresenceUpdate, Proposal, ProposeOptions, PublicKey, RemoveMachineOptions,
     RemovedMachine, Result,
@@ -16,7 +14,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn attendance(&mut self) -> Result<Attendance> {
-        self.0.attendance()
+        self.0.attendance().map_err(ClientError::into_variant)
     }
 
     /// Founds a page, trusts it for its name, hosts it on this node, and returns the invitation.
@@ -45,7 +43,7 @@ impl Client {
         friends: u32,
         options: &FoundOptions,
     ) -> Result<FoundedPage> {
-        self.0.found(name, friends, options)
+        self.0.found(name, friends, options).map_err(ClientError::into_variant)
     }
 
     /// The people who requested to join a page, and whom the user has not approved yet.
@@ -53,7 +51,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn applicants(&mut self, page: &str) -> Result<Vec<Applicant>> {
-        self.0.applicants(page)
+        self.0.applicants(page).map_err(ClientError::into_variant)
     }
 
     /// The [`Client::applicants`], and the people who ask to [replace a lost key](Applicant::lost_key). Admitting such a person
@@ -62,7 +60,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn applicants_and_returning(&mut self, page: &str) -> Result<Vec<Applicant>> {
-        self.0.applicants_and_returning(page)
+        self.0.applicants_and_returning(page).map_err(ClientError::into_variant)
     }
 
     /// How far the founding of a page has come.
@@ -70,7 +68,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn founding_state(&mut self, page: &str) -> Result<FoundingState> {
-        self.0.founding_state(page)
+        self.0.founding_state(page).map_err(ClientError::into_variant)
     }
 
     /// Proposes and approves these [applicants](Client::applicants), or approves the proposals that other participants made.
@@ -87,7 +85,7 @@ impl Client {
         applicants: &[Applicant],
         options: &AdmitOptions,
     ) -> Result<Admitted> {
-        self.0.admit(page, applicants, options)
+        self.0.admit(page, applicants, options).map_err(ClientError::into_variant)
     }
 
     /// Waits until the participants have admitted the user, and then hosts the page on this node, as [`Client::host`] does.
@@ -101,7 +99,7 @@ impl Client {
         page: Id,
         request: &JoinRequest,
     ) -> Result<PresenceUpdate> {
-        self.0.wait_for_admission(page, request)
+        self.0.wait_for_admission(page, request).map_err(ClientError::into_variant)
     }
 
     /// The pages that have admitted the user after [`Client::join`] or [`Client::accept_page`], and that still need [`Client::host`].
@@ -111,7 +109,7 @@ impl Client {
     /// # Errors
     /// If a daemon runs and cannot be reached.
     pub fn pages_to_host(&mut self) -> Result<Vec<Name>> {
-        self.0.pages_to_host()
+        self.0.pages_to_host().map_err(ClientError::into_variant)
     }
 
     /// The user's machines in one club, or in all clubs of the user. There is one list for each key that is a member.
@@ -123,7 +121,7 @@ impl Client {
         page: Option<&str>,
         key: Option<&str>,
     ) -> Result<Vec<MemberMachines>> {
-        self.0.machines(page, key)
+        self.0.machines(page, key).map_err(ClientError::into_variant)
     }
 
     /// Lists this machine as one of the member's machines, or renames it. It then opens the club's services and gets requests
@@ -140,7 +138,7 @@ impl Client {
         page: &str,
         options: &AddMachineOptions,
     ) -> Result<MemberMachines> {
-        self.0.add_this_machine(page, options)
+        self.0.add_this_machine(page, options).map_err(ClientError::into_variant)
     }
 
     /// Removes one of the member's machines. If that machine seals, this machine takes over.
@@ -155,7 +153,7 @@ impl Client {
         node: PublicKey,
         options: &RemoveMachineOptions,
     ) -> Result<RemovedMachine> {
-        self.0.remove_machine(page, node, options)
+        self.0.remove_machine(page, node, options).map_err(ClientError::into_variant)
     }
 
     /// Proposes to remove a member from a page. `name` is the name that the user or the member has chosen, or the first
@@ -169,7 +167,7 @@ impl Client {
         name: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        self.0.remove_member(page, name, options)
+        self.0.remove_member(page, name, options).map_err(ClientError::into_variant)
     }
 
     /// Chooses the node that seals a page for a participant. Notes say what else is needed before changes become final.
@@ -181,7 +179,7 @@ impl Client {
     /// [`ClientError::NotParticipant`], or if the previous node may already have voted on the next seal. With `old_node_lost`, if
     /// that node still signs, and [`ClientError::NoConsent`] if it runs without signing an overdue seal.
     pub fn host(&mut self, page: &str, options: &HostOptions) -> Result<PresenceUpdate> {
-        self.0.host(page, options)
+        self.0.host(page, options).map_err(ClientError::into_variant)
     }
 
     /// Withdraws the choice of [`Client::host`]. After the next seal, no node signs for the participant.
@@ -189,7 +187,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotParticipant`], if no node is chosen, or if the replacement of a lost node is not sealed yet.
     pub fn unhost(&mut self, page: &str, key: Option<&str>) -> Result<PresenceUpdate> {
-        self.0.unhost(page, key)
+        self.0.unhost(page, key).map_err(ClientError::into_variant)
     }
 
     /// Lends a participant's vote to delegates. Each has a share in basis points (100 are 1 %); the rest abstains.
@@ -205,7 +203,7 @@ impl Client {
         to: &[(KeyRef, u16)],
         options: &DelegateOptions,
     ) -> Result<PresenceUpdate> {
-        self.0.delegate(page, to, options)
+        self.0.delegate(page, to, options).map_err(ClientError::into_variant)
     }
 
     /// Signs the user's settings again where another machine of the user has replaced them without knowing them: the list of
@@ -217,6 +215,6 @@ impl Client {
     /// # Errors
     /// If a key cannot be read, or the node refuses the merged settings.
     pub fn merge_machines(&mut self, may_ask: bool) -> Result<Vec<Name>> {
-        self.0.merge_machines(may_ask)
+        self.0.merge_machines(may_ask).map_err(ClientError::into_variant)
     }
 }

@@ -4,7 +4,8 @@ use std::{io::Read, path::Path};
 
 use super::Client;
 use crate::client::{
-    Identity, Name, Passphrase, PublicKey, RecoveryCode, ReplacedKey, Result, SecretText,
+    ClientError, Identity, Name, Passphrase, PublicKey, RecoveryCode, ReplacedKey, Result,
+    SecretText,
 };
 
 impl Client {
@@ -13,7 +14,7 @@ impl Client {
     /// # Errors
     /// If the key directory cannot be read, or none of its key files is usable.
     pub fn keys(&self) -> Result<Vec<Identity>> {
-        self.0.keys()
+        self.0.keys().map_err(ClientError::into_variant)
     }
 
     /// Returns the identity key with this name, or the user's only key.
@@ -21,7 +22,7 @@ impl Client {
     /// # Errors
     /// If there is no such key, or there are several keys and no name is given.
     pub fn key(&self, name: Option<&str>) -> Result<Identity> {
-        self.0.key(name)
+        self.0.key(name).map_err(ClientError::into_variant)
     }
 
     /// Creates an identity key. With a passphrase, its file is encrypted.
@@ -29,7 +30,7 @@ impl Client {
     /// # Errors
     /// If the name is invalid or taken, the passphrase is empty, or the file cannot be written.
     pub fn new_key(&self, name: &str, passphrase: Option<Passphrase>) -> Result<Identity> {
-        self.0.new_key(name, passphrase)
+        self.0.new_key(name, passphrase).map_err(ClientError::into_variant)
     }
 
     /// Imports a key that [`Client::export_key`] exported. The text may be wrapped or quoted, as in an email.
@@ -44,7 +45,7 @@ impl Client {
         input: &mut dyn Read,
         passphrase: Option<Passphrase>,
     ) -> Result<Identity> {
-        self.0.import_key(name, input, passphrase)
+        self.0.import_key(name, input, passphrase).map_err(ClientError::into_variant)
     }
 
     /// Returns the text of a key file, including the secret. An encrypted key stays encrypted.
@@ -52,7 +53,7 @@ impl Client {
     /// # Errors
     /// If there is no such key, or its file is unusable.
     pub fn export_key(&self, name: &str) -> Result<SecretText> {
-        self.0.export_key(name)
+        self.0.export_key(name).map_err(ClientError::into_variant)
     }
 
     /// Writes a key, including the secret, to a new file that only the user can read.
@@ -60,7 +61,7 @@ impl Client {
     /// # Errors
     /// As [`Client::export_key`], and if the file exists or cannot be written.
     pub fn export_key_to(&self, name: &str, path: &Path) -> Result<()> {
-        self.0.export_key_to(name, path)
+        self.0.export_key_to(name, path).map_err(ClientError::into_variant)
     }
 
     /// Returns the names that the user has given to other people's keys.
@@ -68,7 +69,7 @@ impl Client {
     /// # Errors
     /// If the list cannot be read.
     pub fn key_names(&self) -> Result<Vec<(PublicKey, String)>> {
-        self.0.key_names()
+        self.0.key_names().map_err(ClientError::into_variant)
     }
 
     /// Names another person's key, and returns the key. The name then works wherever a key is expected.
@@ -78,7 +79,7 @@ impl Client {
     /// # Errors
     /// If the key is unknown, or the name is invalid or belongs to another key.
     pub fn name_key(&mut self, name: &str, key: &str) -> Result<PublicKey> {
-        self.0.name_key(name, key)
+        self.0.name_key(name, key).map_err(ClientError::into_variant)
     }
 
     /// Removes a name that [`Client::name_key`] gave, and returns its key.
@@ -86,7 +87,7 @@ impl Client {
     /// # Errors
     /// If no key has the name, or the list cannot be written.
     pub fn forget_key_name(&self, name: &str) -> Result<PublicKey> {
-        self.0.forget_key_name(name)
+        self.0.forget_key_name(name).map_err(ClientError::into_variant)
     }
 
     /// Returns the recovery code of the key with this name, or of the user's only key that is a member. While the user replaces a key, the
@@ -95,7 +96,7 @@ impl Client {
     /// # Errors
     /// If the key cannot be chosen or unlocked.
     pub fn recovery_code(&self, name: Option<&str>) -> Result<RecoveryCode> {
-        self.0.recovery_code(name)
+        self.0.recovery_code(name).map_err(ClientError::into_variant)
     }
 
     /// Creates a new key, and proposes in each of the user's clubs that it replaces the key with this name, or the user's only
@@ -109,7 +110,7 @@ impl Client {
     /// # Errors
     /// If the key cannot be chosen or unlocked, or has no vote and no name on this machine. Otherwise as [`Client::propose`].
     pub fn replace_key(&mut self, name: Option<&str>) -> Result<ReplacedKey> {
-        self.0.replace_key(name)
+        self.0.replace_key(name).map_err(ClientError::into_variant)
     }
 
     /// Completes the proposals of [`Client::replace_key`] that have become final, and returns the names of their clubs.
@@ -122,6 +123,6 @@ impl Client {
     /// # Errors
     /// If the node refuses, or a key file cannot be renamed.
     pub fn finish_key_replacements(&mut self) -> Result<Vec<Name>> {
-        self.0.finish_key_replacements()
+        self.0.finish_key_replacements().map_err(ClientError::into_variant)
     }
 }

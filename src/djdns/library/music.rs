@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::Client;
 use crate::client::{
-    ProposeOptions, ProposedBatch, Result,
+    ClientError, ProposeOptions, ProposedBatch, Result,
     music::{AddOptions, Catalog, Download, PlayerLogin, Selection, Track, Verification},
 };
 
@@ -14,7 +14,7 @@ impl Client {
     /// # Errors
     /// If no peer delivers it, or it does not fit.
     pub fn fetch_track(&mut self, track: &Track) -> Result<Download> {
-        djdns_music::client::fetch_track(&mut self.0, track)
+        djdns_music::client::fetch_track(&mut self.0, track).map_err(ClientError::into_variant)
     }
 
     /// Passes the bytes of a downloaded track to `write`, in order. Pieces that are damaged on disk are downloaded
@@ -29,6 +29,7 @@ impl Client {
         write: &mut dyn FnMut(&[u8]) -> Result<()>,
     ) -> Result<()> {
         djdns_music::client::read_track(&mut self.0, track, download, write)
+            .map_err(ClientError::into_variant)
     }
 
     /// Compares the stored tracks of an album or track with their hashes. Without a name, compares all stored tracks.
@@ -36,7 +37,7 @@ impl Client {
     /// # Errors
     /// As `find_music`, or if the named music is not on this machine.
     pub fn verify_music(&mut self, name: Option<&str>) -> Result<Verification> {
-        djdns_music::client::verify_music(&mut self.0, name)
+        djdns_music::client::verify_music(&mut self.0, name).map_err(ClientError::into_variant)
     }
 
     /// Pins or unpins an album or track. Pinned tracks are kept when disk space is needed. Returns the affected tracks.
@@ -44,7 +45,7 @@ impl Client {
     /// # Errors
     /// As `find_music`, or if it is not on this machine.
     pub fn pin_music(&mut self, name: &str, pin: bool) -> Result<Vec<Track>> {
-        djdns_music::client::pin_music(&mut self.0, name, pin)
+        djdns_music::client::pin_music(&mut self.0, name, pin).map_err(ClientError::into_variant)
     }
 
     /// Returns how a music player signs in.
@@ -52,7 +53,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn music_player(&mut self) -> Result<PlayerLogin> {
-        djdns_music::client::music_player(&mut self.0)
+        djdns_music::client::music_player(&mut self.0).map_err(ClientError::into_variant)
     }
 
     /// Stores music files, and proposes to list them in a page. Folders are searched, and notes name the tracks.
@@ -72,6 +73,7 @@ impl Client {
         options: &AddOptions,
     ) -> Result<Option<ProposedBatch>> {
         djdns_music::client::add::add_music(&mut self.0, page, paths, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Stores and serves music files without proposing them. Returns their records as lines of a zone file.
@@ -79,7 +81,7 @@ impl Client {
     /// # Errors
     /// If a file cannot be read or is not music.
     pub fn store_music(&mut self, paths: &[PathBuf]) -> Result<Vec<String>> {
-        djdns_music::client::add::store_music(&mut self.0, paths)
+        djdns_music::client::add::store_music(&mut self.0, paths).map_err(ClientError::into_variant)
     }
 
     /// Lists the music of one page, or of all pages.
@@ -87,7 +89,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn music(&mut self, page: Option<&str>) -> Result<Catalog> {
-        djdns_music::client::catalog::music(&mut self.0, page)
+        djdns_music::client::catalog::music(&mut self.0, page).map_err(ClientError::into_variant)
     }
 
     /// Finds an album or track by its title, or by the first six or more digits of its id or hash.
@@ -99,6 +101,7 @@ impl Client {
     /// If nothing matches, or more than one album or track.
     pub fn find_music(&mut self, name: &str) -> Result<Selection> {
         djdns_music::client::catalog::find_music(&mut self.0, name)
+            .map_err(ClientError::into_variant)
     }
 
     /// Deletes an album or track from this machine, also if it is the last copy. Returns the deleted tracks.
@@ -109,6 +112,7 @@ impl Client {
     /// As `find_music`, or if it is not on this machine.
     pub fn forget_music(&mut self, name: &str) -> Result<Vec<Track>> {
         djdns_music::client::copies::forget_music(&mut self.0, name)
+            .map_err(ClientError::into_variant)
     }
 
     /// Makes this node help to keep `copies` copies of a page's music among the connected nodes. 0 copies ends that.
@@ -120,6 +124,7 @@ impl Client {
     /// If the page is not on this machine.
     pub fn keep_music(&mut self, page: &str, copies: usize, max_size: Option<u64>) -> Result<u64> {
         djdns_music::client::copies::keep_music(&mut self.0, page, copies, max_size)
+            .map_err(ClientError::into_variant)
     }
 
     /// Proposes to delete the TRACK, ALBUM and TAGS records of an album. Other records at its names stay, and so do the
@@ -129,5 +134,6 @@ impl Client {
     /// As `find_music` and [`Client::propose`], or if the name is a track's.
     pub fn unlist_album(&mut self, name: &str, options: &ProposeOptions) -> Result<ProposedBatch> {
         djdns_music::client::unlist::unlist_album(&mut self.0, name, options)
+            .map_err(ClientError::into_variant)
     }
 }

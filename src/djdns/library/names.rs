@@ -4,12 +4,10 @@ use djdns_base::util::plural::to_strings;
 use djdns_client::{local_names, propose::everyday::EditAction};
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    Claim, ClaimOptions, ClaimedName, Explanation, LocalChanges, LocalNameList, LocalOptions, Name,
-    NameList, NamesOptions, RecordType, Release, ReleaseOptions, Resolution, Result, Scope,
-    ZoneFile,
+    Claim, ClaimOptions, ClaimedName, ClientError, Explanation, LocalChanges, LocalNameList,
+    LocalOptions, Name, NameList, NamesOptions, RecordType, Release, ReleaseOptions, Resolution,
+    Result, Scope, ZoneFile,
 };
 
 impl Client {
@@ -18,7 +16,7 @@ impl Client {
     /// # Errors
     /// If records cannot have the type, or the node cannot be reached.
     pub fn resolve(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.0.resolve(name, rtype)
+        self.0.resolve(name, rtype).map_err(ClientError::into_variant)
     }
 
     /// Resolves a name from the pages on this machine, without querying upstream resolvers or peers.
@@ -26,7 +24,7 @@ impl Client {
     /// # Errors
     /// As [`Client::resolve`].
     pub fn resolve_offline(&mut self, name: &Name, rtype: RecordType) -> Result<Resolution> {
-        self.0.resolve_offline(name, rtype)
+        self.0.resolve_offline(name, rtype).map_err(ClientError::into_variant)
     }
 
     /// Explains the answer for a name: its page, whether it is final, and which votes are missing.
@@ -34,7 +32,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn explain(&mut self, name: &Name) -> Result<Explanation> {
-        self.0.explain(name)
+        self.0.explain(name).map_err(ClientError::into_variant)
     }
 
     /// Lists the names of a page with their records, as `djdns names` does.
@@ -42,7 +40,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine, or the node cannot be reached.
     pub fn names(&mut self, page: &str, options: &NamesOptions) -> Result<NameList> {
-        self.0.names(page, options)
+        self.0.names(page, options).map_err(ClientError::into_variant)
     }
 
     /// Lists the local names of the settings and of a short hosts file, as `djdns names --local` does.
@@ -50,7 +48,7 @@ impl Client {
     /// # Errors
     /// If the configuration cannot be read.
     pub fn local_names(&mut self, options: &NamesOptions) -> Result<LocalNameList> {
-        local_names::list(&mut self.0, options)
+        local_names::list(&mut self.0, options).map_err(ClientError::into_variant)
     }
 
     /// Makes a local name point to a value, as `djdns set --local` does. See [`Client::set`] for `value`.
@@ -81,6 +79,7 @@ impl Client {
         options: &LocalOptions,
     ) -> Result<LocalChanges> {
         local_names::edit(&mut self.0, name, EditAction::Set, &to_strings(value), options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Adds a value to a local name and keeps its other values, as `djdns add --local` does.
@@ -94,6 +93,7 @@ impl Client {
         options: &LocalOptions,
     ) -> Result<LocalChanges> {
         local_names::edit(&mut self.0, name, EditAction::Add, &to_strings(value), options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Deletes a value of a local name, or the records of a type. An empty `value` deletes the name. A missing value is no error.
@@ -113,6 +113,7 @@ impl Client {
             &to_strings(value),
             options,
         )
+        .map_err(ClientError::into_variant)
     }
 
     /// Deletes a local name, and all local names below it.
@@ -124,7 +125,7 @@ impl Client {
         name: &Name,
         options: &LocalOptions,
     ) -> Result<LocalChanges> {
-        local_names::delete_below(&mut self.0, name, options)
+        local_names::delete_below(&mut self.0, name, options).map_err(ClientError::into_variant)
     }
 
     /// Adds the names of a hosts file, or of the settings of Pi-hole, dnsmasq or Unbound, as local names.
@@ -139,6 +140,7 @@ impl Client {
         options: &LocalOptions,
     ) -> Result<LocalChanges> {
         local_names::import(&mut self.0, &file.path, &file.text, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Claims a name directly below a page: founds a subpage with a new name key, and requests the link to it.
@@ -164,7 +166,7 @@ impl Client {
     /// # Errors
     /// If the page above is not on this machine, or the name is taken.
     pub fn claim_name(&mut self, name: &Name, options: &ClaimOptions) -> Result<Claim> {
-        self.0.claim_name(name, options)
+        self.0.claim_name(name, options).map_err(ClientError::into_variant)
     }
 
     /// Founds a page whose only participant is a new name key, and trusts it for its name on this machine.
@@ -172,7 +174,7 @@ impl Client {
     /// # Errors
     /// If the name comes from another page.
     pub fn claim_page(&mut self, name: &Name) -> Result<ClaimedName> {
-        self.0.claim_page(name)
+        self.0.claim_page(name).map_err(ClientError::into_variant)
     }
 
     /// Lists the names that this machine has claimed.
@@ -180,7 +182,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or cannot read its name keys.
     pub fn claimed_names(&mut self) -> Result<Vec<ClaimedName>> {
-        self.0.claimed_names()
+        self.0.claimed_names().map_err(ClientError::into_variant)
     }
 
     /// Lets the A and AAAA records of a claimed name, or of a name below it, follow this machine's addresses.
@@ -190,7 +192,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_name(&mut self, name: &Name, scope: Option<Scope>) -> Result<ClaimedName> {
-        self.0.follow_name(name, scope)
+        self.0.follow_name(name, scope).map_err(ClientError::into_variant)
     }
 
     /// As [`Client::follow_name`], for the addresses of one network interface, such as a VPN's.
@@ -200,7 +202,7 @@ impl Client {
     /// # Errors
     /// If the name is not claimed, or cannot have addresses.
     pub fn follow_interface(&mut self, name: &Name, interface: &str) -> Result<ClaimedName> {
-        self.0.follow_interface(name, interface)
+        self.0.follow_interface(name, interface).map_err(ClientError::into_variant)
     }
 
     /// Gives up a claimed name: deletes its name key, and the records of a subpage.
@@ -210,6 +212,6 @@ impl Client {
     /// # Errors
     /// [`ClientError::OnlyCopy`] if neither `force` nor the user allows it, or if the name is not claimed.
     pub fn release_name(&mut self, name: &Name, options: &ReleaseOptions) -> Result<Release> {
-        self.0.release_name(name, options)
+        self.0.release_name(name, options).map_err(ClientError::into_variant)
     }
 }

@@ -6,13 +6,13 @@ use std::{
 };
 
 use super::Client;
-use crate::client::{
-    BackupContents, BackupOptions, Beacon, ConfigCheck, Connected, EffectiveConfig, Id, Identity,
-    JoinRequest, Log, MemberMachines, Name, Options, PageSelector, Peers, Proposal, ProposeOptions,
-    PublicKey, RestoreOptions, Restored, Result, StartedDaemon, Stats, Status,
-};
 #[cfg(doc)]
-use crate::client::{ClientError, ErrorKind};
+use crate::client::ErrorKind;
+use crate::client::{
+    BackupContents, BackupOptions, Beacon, ClientError, ConfigCheck, Connected, EffectiveConfig,
+    Id, Identity, JoinRequest, Log, MemberMachines, Name, Options, PageSelector, Peers, Proposal,
+    ProposeOptions, PublicKey, RestoreOptions, Restored, Result, StartedDaemon, Stats, Status,
+};
 
 impl Client {
     /// Starts `program serve` for this client's data directory, now and at each login, and waits until it runs.
@@ -24,7 +24,7 @@ impl Client {
     /// If another daemon is already set up to start in this way, or this client means the system's service, or the
     /// daemon does not start. The error then has the daemon's own message.
     pub fn start_daemon(&mut self, program: &Path) -> Result<StartedDaemon> {
-        self.0.start_daemon(program)
+        self.0.start_daemon(program).map_err(ClientError::into_variant)
     }
 
     /// The files that start this client's daemon and `djdns watch` at login. On Windows, values in the registry.
@@ -32,7 +32,7 @@ impl Client {
     /// # Errors
     /// If the configuration is invalid, or the user has no home directory.
     pub fn login_entries(&self) -> Result<Vec<PathBuf>> {
-        self.0.login_entries()
+        self.0.login_entries().map_err(ClientError::into_variant)
     }
 
     /// Removes the [`Client::login_entries`], and returns them.
@@ -42,7 +42,7 @@ impl Client {
     /// # Errors
     /// If an entry cannot be removed.
     pub fn remove_login_entries(&self) -> Result<Vec<PathBuf>> {
-        self.0.remove_login_entries()
+        self.0.remove_login_entries().map_err(ClientError::into_variant)
     }
 
     /// Writes a backup to a new file that only the user can read. The file appears when it is complete.
@@ -52,7 +52,7 @@ impl Client {
     /// written, but is an error too. Neither it nor one that lacks an identity key of the earlier backup replaces a file: it is written
     /// to `FILE.incomplete`.
     pub fn backup(&mut self, file: &Path, options: &BackupOptions) -> Result<BackupContents> {
-        self.0.backup(file, options)
+        self.0.backup(file, options).map_err(ClientError::into_variant)
     }
 
     /// Writes a backup to a stream. `name` stands for the stream in errors.
@@ -65,7 +65,7 @@ impl Client {
         out: &mut dyn Write,
         options: &BackupOptions,
     ) -> Result<BackupContents> {
-        self.0.backup_to(name, out, options)
+        self.0.backup_to(name, out, options).map_err(ClientError::into_variant)
     }
 
     /// Proposes a BEACON record for this node at a name of a page, in place of this node's older beacon there.
@@ -78,7 +78,7 @@ impl Client {
         name: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        self.0.publish_beacon(page, name, options)
+        self.0.publish_beacon(page, name, options).map_err(ClientError::into_variant)
     }
 
     /// Returns this node's beacon. Without a daemon it has only the short form.
@@ -86,7 +86,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached, or has no usable key.
     pub fn beacon(&mut self) -> Result<Beacon> {
-        self.0.beacon()
+        self.0.beacon().map_err(ClientError::into_variant)
     }
 
     /// Returns this node's beacon, and requires its long form.
@@ -94,7 +94,7 @@ impl Client {
     /// # Errors
     /// As [`Client::beacon`], and with the cause if no address of this node is known.
     pub fn long_beacon(&mut self) -> Result<Beacon> {
-        self.0.long_beacon()
+        self.0.long_beacon().map_err(ClientError::into_variant)
     }
 
     /// Checks a configuration file and the files that it names. `None` checks the file that this client reads.
@@ -102,7 +102,7 @@ impl Client {
     /// # Errors
     /// The first error in the file, or the settings that would have no effect.
     pub fn check_config(&self, file: Option<&Path>) -> Result<ConfigCheck> {
-        self.0.check_config(file)
+        self.0.check_config(file).map_err(ClientError::into_variant)
     }
 
     /// Returns all settings with their values and sources.
@@ -110,7 +110,7 @@ impl Client {
     /// # Errors
     /// If the configuration is invalid.
     pub fn effective_config(&self) -> Result<EffectiveConfig> {
-        self.0.effective_config()
+        self.0.effective_config().map_err(ClientError::into_variant)
     }
 
     /// Removes all answers of upstream resolvers from the daemon's cache, and returns their number.
@@ -118,7 +118,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn flush_cache(&mut self) -> Result<u64> {
-        self.0.flush_cache()
+        self.0.flush_cache().map_err(ClientError::into_variant)
     }
 
     /// Removes the answers for one name from the daemon's cache, and those whose aliases pass it. Returns their number.
@@ -126,7 +126,7 @@ impl Client {
     /// # Errors
     /// As [`Client::flush_cache`].
     pub fn flush_cached_name(&mut self, name: &Name) -> Result<u64> {
-        self.0.flush_cached_name(name)
+        self.0.flush_cached_name(name).map_err(ClientError::into_variant)
     }
 
     /// Stops the daemon of this client's data directory, and waits until it has ended.
@@ -134,7 +134,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if this user may not stop the daemon, or it has not ended after half a minute.
     pub fn stop_daemon(&mut self) -> Result<()> {
-        self.0.stop_daemon()
+        self.0.stop_daemon().map_err(ClientError::into_variant)
     }
 
     /// Asks the daemon to read its configuration again, and does not wait for it. The daemon logs the result.
@@ -142,7 +142,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if this user may not ask the daemon.
     pub fn reload_config(&mut self) -> Result<()> {
-        self.0.reload_config()
+        self.0.reload_config().map_err(ClientError::into_variant)
     }
 
     /// Confirms this machine's clock after it jumped ahead by more than a day, so that seals are dated by it.
@@ -152,7 +152,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn confirm_clock(&mut self) -> Result<u64> {
-        self.0.confirm_clock()
+        self.0.confirm_clock().map_err(ClientError::into_variant)
     }
 
     /// Returns the counters of the running daemon.
@@ -160,7 +160,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn stats(&mut self) -> Result<Stats> {
-        self.0.stats()
+        self.0.stats().map_err(ClientError::into_variant)
     }
 
     /// Returns the newest log lines, of which the daemon keeps a thousand.
@@ -168,7 +168,7 @@ impl Client {
     /// # Errors
     /// As [`Client::stats`].
     pub fn logs(&mut self) -> Result<Log> {
-        self.0.logs()
+        self.0.logs().map_err(ClientError::into_variant)
     }
 
     /// Waits for log lines after the position [`Log::next`]. Returns no lines if none is logged for a while.
@@ -176,7 +176,7 @@ impl Client {
     /// # Errors
     /// Of kind [`ErrorKind::Unreachable`] if the daemon has stopped.
     pub fn wait_for_logs(&mut self, next: u64) -> Result<Log> {
-        self.0.wait_for_logs(next)
+        self.0.wait_for_logs(next).map_err(ClientError::into_variant)
     }
 
     /// Returns the peers of the running daemon.
@@ -184,7 +184,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn peers(&mut self) -> Result<Peers> {
-        self.0.peers()
+        self.0.peers().map_err(ClientError::into_variant)
     }
 
     /// Connects the running daemon to another node, and remembers that node.
@@ -194,7 +194,7 @@ impl Client {
     /// # Errors
     /// If `to` is malformed, no daemon runs, or the node cannot be reached.
     pub fn connect(&mut self, to: &str) -> Result<Connected> {
-        self.0.connect(to)
+        self.0.connect(to).map_err(ClientError::into_variant)
     }
 
     /// Confirms that no other node has later changes of a page that this node seals alone. After a restore the node then
@@ -204,7 +204,7 @@ impl Client {
     /// # Errors
     /// If other nodes seal the page too, this node knows of seals that it lacks, or the disk fails.
     pub fn confirm_page(&mut self, page: &PageSelector) -> Result<bool> {
-        self.0.confirm_page(page)
+        self.0.confirm_page(page).map_err(ClientError::into_variant)
     }
 
     /// Lets this node sign the seals of a page without the machines that it waits for, after it has replaced a lost machine with
@@ -215,7 +215,7 @@ impl Client {
     /// # Errors
     /// If the page is not here, or the disk fails.
     pub fn accept_fork_risk(&mut self, page: &PageSelector) -> Result<bool> {
-        self.0.accept_fork_risk(page)
+        self.0.accept_fork_risk(page).map_err(ClientError::into_variant)
     }
 
     /// Restores a backup file. Existing keys and settings are never replaced.
@@ -223,7 +223,7 @@ impl Client {
     /// # Errors
     /// If the backup is damaged, or the data directory has more than the demonstration. Then nothing changes.
     pub fn restore(&mut self, file: &Path, options: &RestoreOptions) -> Result<Restored> {
-        self.0.restore(file, options)
+        self.0.restore(file, options).map_err(ClientError::into_variant)
     }
 
     /// Restores a backup from a stream. `name` stands for the stream in messages.
@@ -236,7 +236,7 @@ impl Client {
         from: &mut dyn Read,
         options: &RestoreOptions,
     ) -> Result<Restored> {
-        self.0.restore_from(name, from, options)
+        self.0.restore_from(name, from, options).map_err(ClientError::into_variant)
     }
 
     /// Stores the key of a [recovery code](Client::recovery_code), for a page that this machine trusts. The key has no
@@ -245,7 +245,7 @@ impl Client {
     /// # Errors
     /// If the text is no recovery code, or if the page is here and the key is not a member. No key is stored then.
     pub fn recover_key(&mut self, page: Id, recovery_code: &str) -> Result<Identity> {
-        self.0.recover_key(page, recovery_code)
+        self.0.recover_key(page, recovery_code).map_err(ClientError::into_variant)
     }
 
     /// Makes this machine a machine of a member whose key is here. This needs no vote.
@@ -262,7 +262,7 @@ impl Client {
         member: PublicKey,
         lost: &[PublicKey],
     ) -> Result<MemberMachines> {
-        self.0.restore_member(page, member, lost)
+        self.0.restore_member(page, member, lost).map_err(ClientError::into_variant)
     }
 
     /// The members of a page who have this name. Empty if the page has not arrived.
@@ -282,7 +282,7 @@ impl Client {
         lost: PublicKey,
         key: Option<&str>,
     ) -> Result<JoinRequest> {
-        self.0.request_new_key(page, lost, key)
+        self.0.request_new_key(page, lost, key).map_err(ClientError::into_variant)
     }
 
     /// The options that the client was created with.
@@ -296,7 +296,7 @@ impl Client {
     /// # Errors
     /// If the configuration is invalid, or the user has no home directory.
     pub fn data_dir(&self) -> Result<PathBuf> {
-        self.0.data_dir()
+        self.0.data_dir().map_err(ClientError::into_variant)
     }
 
     /// Whether a daemon runs. Connects to it, but neither creates nor opens a data directory.
@@ -304,7 +304,7 @@ impl Client {
     /// # Errors
     /// When a daemon listens, but cannot be reached.
     pub fn daemon_runs(&mut self) -> Result<bool> {
-        self.0.daemon_runs()
+        self.0.daemon_runs().map_err(ClientError::into_variant)
     }
 
     /// Closes the connection, so that other commands can use the data directory. The next request
@@ -318,6 +318,6 @@ impl Client {
     /// # Errors
     /// If there is no data directory, or the daemon cannot be reached or has another version.
     pub fn status(&mut self) -> Result<Status> {
-        self.0.status()
+        self.0.status().map_err(ClientError::into_variant)
     }
 }

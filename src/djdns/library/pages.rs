@@ -3,13 +3,11 @@
 use std::{io::Write, ops::ControlFlow};
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    Acceptance, AuditLog, ChosenSeal, CreatedPage, ExportOptions, FollowOptions, FollowSettings,
-    ForgetOptions, ForgottenPage, Freshness, HistoryEvent, HistoryOptions, Id, ImportedBundle,
-    Invitation, JoinOptions, JoinRequest, JoinedPage, LightCopy, Name, NewPage, Page, PageChange,
-    PageDetails, RenewOptions, RenewedPage, Result, TrustedPage, Verification,
+    Acceptance, AuditLog, ChosenSeal, ClientError, CreatedPage, ExportOptions, FollowOptions,
+    FollowSettings, ForgetOptions, ForgottenPage, Freshness, HistoryEvent, HistoryOptions, Id,
+    ImportedBundle, Invitation, JoinOptions, JoinRequest, JoinedPage, LightCopy, Name, NewPage,
+    Page, PageChange, PageDetails, RenewOptions, RenewedPage, Result, TrustedPage, Verification,
 };
 
 impl Client {
@@ -21,7 +19,7 @@ impl Client {
     /// # Errors
     /// If the bundle is invalid, or has another page.
     pub fn import_bundle(&mut self, bundle: &[u8], page: Option<&str>) -> Result<ImportedBundle> {
-        self.0.import_bundle(bundle, page)
+        self.0.import_bundle(bundle, page).map_err(ClientError::into_variant)
     }
 
     /// Agrees to become a participant. If `page` is a whole id, the page need not be on this machine.
@@ -29,7 +27,7 @@ impl Client {
     /// # Errors
     /// If the page is not found, or the key cannot be chosen or unlocked.
     pub fn accept_page(&mut self, page: &str, key: Option<&str>) -> Result<Acceptance> {
-        self.0.accept_page(page, key)
+        self.0.accept_page(page, key).map_err(ClientError::into_variant)
     }
 
     /// Trusts a page for a name and all names below it, and waits up to a minute for the page to arrive.
@@ -43,9 +41,9 @@ impl Client {
     /// founded for another name.
     pub fn trust_page(&mut self, name: &Name, page: Id, replace: bool) -> Result<TrustedPage> {
         self.0.allow_creating_data_dir();
-        djdns_client::pages::anchor::check_name(name)?;
-        self.0.confirm_typed_name(name, replace)?;
-        self.0.trust_page(name, page, replace)
+        djdns_client::pages::anchor::check_name(name).map_err(ClientError::into_variant)?;
+        self.0.confirm_typed_name(name, replace).map_err(ClientError::into_variant)?;
+        self.0.trust_page(name, page, replace).map_err(ClientError::into_variant)
     }
 
     /// Returns the audit log of a page.
@@ -53,7 +51,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine, or its log cannot be read.
     pub fn audit_log(&mut self, page: &str) -> Result<AuditLog> {
-        self.0.audit_log(page)
+        self.0.audit_log(page).map_err(ClientError::into_variant)
     }
 
     /// Founds a page, and creates the data directory if needed.
@@ -63,7 +61,7 @@ impl Client {
     /// # Errors
     /// If the participants, the parameters or the zone file are invalid.
     pub fn create_page(&mut self, new: &NewPage) -> Result<CreatedPage> {
-        self.0.create_page(new)
+        self.0.create_page(new).map_err(ClientError::into_variant)
     }
 
     /// Writes a page to `out`, in parts.
@@ -76,7 +74,7 @@ impl Client {
         options: &ExportOptions,
         out: &mut dyn Write,
     ) -> Result<()> {
-        self.0.export_page(page, options, out)
+        self.0.export_page(page, options, out).map_err(ClientError::into_variant)
     }
 
     /// Sets whether this machine keeps the whole history of a page, or only the recent part. `None` returns to the default.
@@ -85,7 +83,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn keep_history(&mut self, page: &str, is_whole: Option<bool>) -> Result<bool> {
-        self.0.keep_history(page, is_whole)
+        self.0.keep_history(page, is_whole).map_err(ClientError::into_variant)
     }
 
     /// Changes how a page is updated, and returns the settings. Default options change nothing.
@@ -93,7 +91,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine and `page` is not a whole id.
     pub fn follow_page(&mut self, page: &str, options: &FollowOptions) -> Result<FollowSettings> {
-        self.0.follow_page(page, options)
+        self.0.follow_page(page, options).map_err(ClientError::into_variant)
     }
 
     /// Deletes a page from this machine. A page that is still trusted is fetched again.
@@ -101,7 +99,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::OnlyCopy`] if data may exist nowhere else, and neither `force` nor the user allows the deletion.
     pub fn forget_page(&mut self, page: &str, options: &ForgetOptions) -> Result<ForgottenPage> {
-        self.0.forget_page(page, options)
+        self.0.forget_page(page, options).map_err(ClientError::into_variant)
     }
 
     /// Returns the history of a page, newest first.
@@ -113,7 +111,7 @@ impl Client {
         page: &str,
         options: &HistoryOptions,
     ) -> Result<Vec<HistoryEvent>> {
-        self.0.page_history(page, options)
+        self.0.page_history(page, options).map_err(ClientError::into_variant)
     }
 
     /// Checks the stored copy of a page. With `full`, checks every entry, signature and certificate.
@@ -121,7 +119,7 @@ impl Client {
     /// # Errors
     /// If the page is missing or damaged. A fork is reported in the result.
     pub fn verify_page(&mut self, page: &str, full: bool) -> Result<Verification> {
-        self.0.verify_page(page, full)
+        self.0.verify_page(page, full).map_err(ClientError::into_variant)
     }
 
     /// Reports whether other nodes confirm that a page is up to date.
@@ -129,7 +127,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn attestations(&mut self, page: &str) -> Result<Freshness> {
-        self.0.attestations(page)
+        self.0.attestations(page).map_err(ClientError::into_variant)
     }
 
     /// Decides between two histories of a forked page. `seal` is at least six digits of the id of the seal to keep.
@@ -137,7 +135,7 @@ impl Client {
     /// # Errors
     /// If the page has no fork with such a seal.
     pub fn choose_seal(&mut self, page: &str, seal: &str) -> Result<ChosenSeal> {
-        self.0.choose_seal(page, seal)
+        self.0.choose_seal(page, seal).map_err(ClientError::into_variant)
     }
 
     /// Makes an invitation to a page, and announces the page in the DHT. The line leads to this node only if a daemon runs.
@@ -147,7 +145,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine or is a demonstration page, or if no node hosts it and the user is no participant.
     pub fn invite(&mut self, page: &str) -> Result<Invitation> {
-        self.0.invite(page)
+        self.0.invite(page).map_err(ClientError::into_variant)
     }
 
     /// Accepts an invitation: [`Client::trust_invitation`], then [`Client::request_to_join`].
@@ -157,7 +155,7 @@ impl Client {
     /// # Errors
     /// The errors of these two steps.
     pub fn join(&mut self, line: &str, options: &JoinOptions) -> Result<JoinedPage> {
-        self.0.join(line, options)
+        self.0.join(line, options).map_err(ClientError::into_variant)
     }
 
     /// Trusts the page of an invitation, as [`Client::trust_page`] does, and fetches it from the inviting node.
@@ -167,7 +165,7 @@ impl Client {
     /// [`ClientError::WouldReplacePublicNames`] for a name of the public DNS or a special name, without `replace` or
     /// [`Ui::confirm`](crate::client::Ui::confirm).
     pub fn trust_invitation(&mut self, line: &str, replace: bool) -> Result<JoinedPage> {
-        self.0.trust_invitation(line, replace)
+        self.0.trust_invitation(line, replace).map_err(ClientError::into_variant)
     }
 
     /// Asks the participants of a trusted page to admit the user, or returns the request that already waits.
@@ -182,7 +180,7 @@ impl Client {
         trusted: &TrustedPage,
         options: &JoinOptions,
     ) -> Result<Option<JoinRequest>> {
-        self.0.request_to_join(trusted, options)
+        self.0.request_to_join(trusted, options).map_err(ClientError::into_variant)
     }
 
     /// The light copies of this node. [`Client::pages`] lists only whole pages.
@@ -190,7 +188,7 @@ impl Client {
     /// # Errors
     /// When the daemon cannot be reached.
     pub fn light_copies(&mut self) -> Result<Vec<LightCopy>> {
-        self.0.light_copies()
+        self.0.light_copies().map_err(ClientError::into_variant)
     }
 
     /// [`Client::trust_page`] with a light copy. A page that is stored whole stays whole.
@@ -203,7 +201,7 @@ impl Client {
         page: Id,
         replace: bool,
     ) -> Result<TrustedPage> {
-        self.0.trust_light_copy(name, page, replace)
+        self.0.trust_light_copy(name, page, replace).map_err(ClientError::into_variant)
     }
 
     /// Founds a new page with the records, parameters and remaining participants of a page, and trusts it.
@@ -214,7 +212,7 @@ impl Client {
     /// # Errors
     /// If the page needs no renewal, no participant would be left, or another page would be replaced without consent.
     pub fn renew_page(&mut self, page: &str, options: &RenewOptions) -> Result<RenewedPage> {
-        self.0.renew_page(page, options)
+        self.0.renew_page(page, options).map_err(ClientError::into_variant)
     }
 
     /// Lists the pages on this machine.
@@ -222,7 +220,7 @@ impl Client {
     /// # Errors
     /// If the data directory does not exist or cannot be opened.
     pub fn pages(&mut self) -> Result<Vec<Page>> {
-        self.0.pages()
+        self.0.pages().map_err(ClientError::into_variant)
     }
 
     /// Returns a page with its participants. `page` is the page's name, or at least six digits of its id.
@@ -230,7 +228,7 @@ impl Client {
     /// # Errors
     /// If no page on this machine matches, or several do.
     pub fn page(&mut self, page: &str) -> Result<PageDetails> {
-        self.0.page(page)
+        self.0.page(page).map_err(ClientError::into_variant)
     }
 
     /// Calls `report` with each change of a page from now on, until it returns [`ControlFlow::Break`].
@@ -245,6 +243,6 @@ impl Client {
         page: &str,
         report: impl FnMut(PageChange) -> ControlFlow<()>,
     ) -> Result<()> {
-        self.0.watch_page(page, report)
+        self.0.watch_page(page, report).map_err(ClientError::into_variant)
     }
 }

@@ -2,8 +2,10 @@
 
 use super::Client;
 #[cfg(doc)]
-use crate::client::{ClientError, ErrorKind};
-use crate::client::{QueryFilter, QueryList, QueryLogState, QueryPosition, Result, TopQueries};
+use crate::client::ErrorKind;
+use crate::client::{
+    ClientError, QueryFilter, QueryList, QueryLogState, QueryPosition, Result, TopQueries,
+};
 
 impl Client {
     /// Whether the query log is on, and this client may read it. The setting `query-log` turns it on.
@@ -11,7 +13,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::NoDaemon`], or if the daemon cannot be reached.
     pub fn query_log_state(&mut self) -> Result<QueryLogState> {
-        self.0.query_log_state()
+        self.0.query_log_state().map_err(ClientError::into_variant)
     }
 
     /// Returns the newest `limit` queries that match the filter. The log has the daemon's last 100,000 queries.
@@ -19,7 +21,7 @@ impl Client {
     /// # Errors
     /// As [`Client::query_log_state`], and of kind [`ErrorKind::Refused`] unless the state is [`QueryLogState::Readable`].
     pub fn queries(&mut self, filter: &QueryFilter, limit: usize) -> Result<QueryList> {
-        self.0.queries(filter, limit)
+        self.0.queries(filter, limit).map_err(ClientError::into_variant)
     }
 
     /// Waits for a query after the position [`QueryList::next`], and returns all that match the filter.
@@ -33,7 +35,7 @@ impl Client {
         filter: &QueryFilter,
         next: QueryPosition,
     ) -> Result<QueryList> {
-        self.0.wait_for_queries(filter, next)
+        self.0.wait_for_queries(filter, next).map_err(ClientError::into_variant)
     }
 
     /// Returns the `limit` most frequent names, blocked names and clients of the queries that match the filter.
@@ -41,6 +43,6 @@ impl Client {
     /// # Errors
     /// As [`Client::queries`].
     pub fn top_queries(&mut self, filter: &QueryFilter, limit: usize) -> Result<TopQueries> {
-        self.0.top_queries(filter, limit)
+        self.0.top_queries(filter, limit).map_err(ClientError::into_variant)
     }
 }

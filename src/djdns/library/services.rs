@@ -1,11 +1,9 @@
 //! The documented methods for shared services.
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    Forwarding, Name, PipeReader, PipeWriter, ProposeOptions, Result, Share, ShareChange,
-    ShareOptions, SharedService,
+    ClientError, Forwarding, Name, PipeReader, PipeWriter, ProposeOptions, Result, Share,
+    ShareChange, ShareOptions, SharedService,
 };
 
 impl Client {
@@ -15,6 +13,7 @@ impl Client {
     /// As [`Client::share_service`].
     pub fn share(&mut self, port: u16, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
         djdns_services::client::share(&mut self.0, port, name, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Shares a service. With `propose`, also proposes the SERVICE record, unless the name leads here already.
@@ -30,6 +29,7 @@ impl Client {
         propose: Option<&ProposeOptions>,
     ) -> Result<ShareChange> {
         djdns_services::client::share_service(&mut self.0, share, propose)
+            .map_err(ClientError::into_variant)
     }
 
     /// Stops sharing a service, which ends its open connections. Then proposes to delete the SERVICE record, if that names
@@ -39,6 +39,7 @@ impl Client {
     /// If nothing is shared under the name.
     pub fn unshare(&mut self, name: &Name, options: &ShareOptions) -> Result<ShareChange> {
         djdns_services::client::unshare(&mut self.0, name, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// The services that this machine shares.
@@ -46,7 +47,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn shared_services(&mut self) -> Result<Vec<SharedService>> {
-        djdns_services::client::shared_services(&mut self.0)
+        djdns_services::client::shared_services(&mut self.0).map_err(ClientError::into_variant)
     }
 
     /// Tries the service of a name, or all services of this machine, as a visitor would. That takes up to 30 seconds.
@@ -54,7 +55,7 @@ impl Client {
     /// # Errors
     /// If nothing is shared under the name.
     pub fn try_services(&mut self, name: Option<&Name>) -> Result<Vec<SharedService>> {
-        djdns_services::client::try_services(&mut self.0, name)
+        djdns_services::client::try_services(&mut self.0, name).map_err(ClientError::into_variant)
     }
 
     /// Opens a byte stream to the service of a name. Its two halves may be used by different threads.
@@ -62,7 +63,7 @@ impl Client {
     /// # Errors
     /// If no daemon runs, the name is no service, or the service cannot be reached or does not admit this node.
     pub fn pipe(&mut self, name: &Name) -> Result<(PipeReader, PipeWriter)> {
-        djdns_services::client::pipe(&mut self.0, name)
+        djdns_services::client::pipe(&mut self.0, name).map_err(ClientError::into_variant)
     }
 
     /// Offers the service of a name on a loopback port, or on any free port for 0. The port admits only the programs of this
@@ -72,5 +73,6 @@ impl Client {
     /// If no daemon runs, the name is no service, the port is taken, or the system does not tell the user of a connection.
     pub fn forward(&mut self, name: &Name, port: u16) -> Result<Forwarding> {
         djdns_services::client::forward::forward(&mut self.0, name, port)
+            .map_err(ClientError::into_variant)
     }
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::Client;
 use crate::client::{
-    Name, Proposal, ProposeOptions, PublishOptions, PublishedSite, Result, SiteList,
+    ClientError, Name, Proposal, ProposeOptions, PublishOptions, PublishedSite, Result, SiteList,
 };
 
 impl Client {
@@ -25,6 +25,7 @@ impl Client {
         options: &PublishOptions,
     ) -> Result<PublishedSite> {
         djdns_sites::client::publish_site(&mut self.0, folder, name, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Proposes to remove the site of a name. Other records of the name stay.
@@ -39,6 +40,7 @@ impl Client {
         options: &ProposeOptions,
     ) -> Result<Option<Proposal>> {
         djdns_sites::client::unpublish_site(&mut self.0, name, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Lists the served and the proposed sites of all pages on this machine.
@@ -46,6 +48,6 @@ impl Client {
     /// # Errors
     /// If the data directory cannot be opened.
     pub fn sites(&mut self) -> Result<SiteList> {
-        djdns_sites::client::list_sites(&mut self.0)
+        djdns_sites::client::list_sites(&mut self.0).map_err(ClientError::into_variant)
     }
 }

@@ -1,11 +1,9 @@
 //! The documented methods for the machine's nameserver.
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    HttpsOptions, Name, NameserverOptions, Result, SystemChange, SystemOptions, SystemPlan,
-    SystemStatus,
+    ClientError, HttpsOptions, Name, NameserverOptions, Result, SystemChange, SystemOptions,
+    SystemPlan, SystemStatus,
 };
 
 impl Client {
@@ -14,7 +12,7 @@ impl Client {
     /// # Errors
     /// If the machine's files cannot be read.
     pub fn system_status(&self, options: &SystemOptions) -> Result<SystemStatus> {
-        djdns_system::client::system_status(&self.0, options)
+        djdns_system::client::system_status(&self.0, options).map_err(ClientError::into_variant)
     }
 
     /// Makes djdns the nameserver of this machine. Saves every file before changing it.
@@ -30,6 +28,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         djdns_system::client::system_enable(&self.0, nameserver, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns what [`Client::system_enable`] would change.
@@ -42,6 +41,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
         djdns_system::client::plan_system_enable(&self.0, nameserver, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Restores the nameservers that the machine used before djdns, and undoes `system_https`. It removes
@@ -50,7 +50,7 @@ impl Client {
     /// # Errors
     /// [`ClientError::RootRequired`], or if a file was edited or cannot be written.
     pub fn system_disable(&self, options: &SystemOptions) -> Result<SystemChange> {
-        djdns_system::client::system_disable(&self.0, options)
+        djdns_system::client::system_disable(&self.0, options).map_err(ClientError::into_variant)
     }
 
     /// Returns what [`Client::system_disable`] would change. `None` if there is nothing to undo.
@@ -58,7 +58,7 @@ impl Client {
     /// # Errors
     /// If a file was edited or cannot be read.
     pub fn plan_system_disable(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        djdns_system::client::plan_system_disable(options)
+        djdns_system::client::plan_system_disable(options).map_err(ClientError::into_variant)
     }
 
     /// Returns what [`Client::system_pause`] would change. `None` if djdns is not the nameserver.
@@ -66,7 +66,7 @@ impl Client {
     /// # Errors
     /// If a file was edited or cannot be read.
     pub fn plan_system_pause(&self, options: &SystemOptions) -> Result<Option<SystemPlan>> {
-        djdns_system::client::plan_system_pause(options)
+        djdns_system::client::plan_system_pause(options).map_err(ClientError::into_variant)
     }
 
     /// Restores the previous nameservers until a time, in seconds since 1970 (UTC).
@@ -75,6 +75,7 @@ impl Client {
     /// As [`Client::system_disable`], and if the end of the pause cannot be scheduled.
     pub fn system_pause(&self, until: u64, options: &SystemOptions) -> Result<SystemChange> {
         djdns_system::client::system_pause(&self.0, until, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Makes djdns the nameserver again after a pause, or after a DHCP client replaced resolv.conf.
@@ -86,6 +87,7 @@ impl Client {
     /// As [`Client::system_enable`].
     pub fn system_resume(&self, early: bool, options: &SystemOptions) -> Result<SystemChange> {
         djdns_system::client::system_resume(&self.0, early, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Waits for the end of the pause, then retries [`Client::system_resume`] until it succeeds.
@@ -94,6 +96,7 @@ impl Client {
     /// [`ClientError::RootRequired`], or if the record of the pause cannot be read.
     pub fn system_resume_after_pause(&self, options: &SystemOptions) -> Result<SystemChange> {
         djdns_system::client::system_resume_after_pause(&self.0, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Makes this machine trust a new root for each label, and makes the daemon serve the label's web names on ports 80
@@ -112,6 +115,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         djdns_system::client::https::system_https(&self.0, https, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns what [`Client::system_https`] would change. The certificates in it are examples.
@@ -124,6 +128,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemPlan> {
         djdns_system::client::https::plan_system_https(&self.0, https, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Removes the roots and keys of these labels, or of all labels if none is given. With the last label the gateway's
@@ -137,6 +142,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<SystemChange> {
         djdns_system::client::https::system_https_off(&self.0, labels, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns what [`Client::system_https_off`] would change. `None` if https is off for these labels.
@@ -149,6 +155,7 @@ impl Client {
         options: &SystemOptions,
     ) -> Result<Option<SystemPlan>> {
         djdns_system::client::https::plan_system_https_off(labels, options)
+            .map_err(ClientError::into_variant)
     }
 
     /// Returns the labels of the running daemon's pages for which https can be enabled and is not enabled yet. The public

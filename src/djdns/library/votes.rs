@@ -3,12 +3,10 @@
 use std::path::Path;
 
 use super::Client;
-#[cfg(doc)]
-use crate::client::ClientError;
 use crate::client::{
-    ApplyOptions, Change, Choice, Inbox, Name, Petition, PetitionList, Proposal, ProposalList,
-    ProposeOptions, ProposedBatch, RequestOptions, Result, Reverted, SetOptions, SignOptions,
-    Submitted, Tally,
+    ApplyOptions, Change, Choice, ClientError, Inbox, Name, Petition, PetitionList, Proposal,
+    ProposalList, ProposeOptions, ProposedBatch, RequestOptions, Result, Reverted, SetOptions,
+    SignOptions, Submitted, Tally,
 };
 
 impl Client {
@@ -19,7 +17,7 @@ impl Client {
     /// # Errors
     /// If the key is unknown, or the user has no key.
     pub fn inbox(&mut self, key: Option<&str>) -> Result<Vec<Inbox>> {
-        self.0.inbox(key)
+        self.0.inbox(key).map_err(ClientError::into_variant)
     }
 
     /// Sends a petition for a change of names to a page in which the key is not a participant.
@@ -36,7 +34,7 @@ impl Client {
         change: &Change,
         options: &RequestOptions,
     ) -> Result<Petition> {
-        self.0.request(page, change, options)
+        self.0.request(page, change, options).map_err(ClientError::into_variant)
     }
 
     /// Refuses a petition, as a participant of its page. `id` is its id, or the first six or more digits.
@@ -49,7 +47,7 @@ impl Client {
         reason: &str,
         key: Option<&str>,
     ) -> Result<Petition> {
-        self.0.refuse_petition(id, reason, key)
+        self.0.refuse_petition(id, reason, key).map_err(ClientError::into_variant)
     }
 
     /// Lists the waiting petitions to a page. With `all`, also the decided and expired petitions.
@@ -57,7 +55,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn petitions(&mut self, page: &str, all: bool) -> Result<PetitionList> {
-        self.0.petitions(page, all)
+        self.0.petitions(page, all).map_err(ClientError::into_variant)
     }
 
     /// Lists the petitions that were made on this machine.
@@ -65,7 +63,7 @@ impl Client {
     /// # Errors
     /// If the node cannot be reached.
     pub fn own_petitions(&mut self) -> Result<Vec<Petition>> {
-        self.0.own_petitions()
+        self.0.own_petitions().map_err(ClientError::into_variant)
     }
 
     /// Finds a petition by its id, or the first six or more digits.
@@ -73,7 +71,7 @@ impl Client {
     /// # Errors
     /// If this node has no such petition.
     pub fn petition(&mut self, id: &str) -> Result<Petition> {
-        self.0.petition(id)
+        self.0.petition(id).map_err(ClientError::into_variant)
     }
 
     /// Lists the open proposals of a page. With `all`, also the proposals that have ended.
@@ -81,7 +79,7 @@ impl Client {
     /// # Errors
     /// If the page is not on this machine.
     pub fn proposals(&mut self, page: &str, all: bool) -> Result<ProposalList> {
-        self.0.proposals(page, all)
+        self.0.proposals(page, all).map_err(ClientError::into_variant)
     }
 
     /// Lists one batch and its proposals. `id` is the batch's id, or its first six or more digits.
@@ -89,7 +87,7 @@ impl Client {
     /// # Errors
     /// If the page has no such batch.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
-        self.0.batch(page, id)
+        self.0.batch(page, id).map_err(ClientError::into_variant)
     }
 
     /// Proposes a change of a page. If an equal proposal is open, approves and returns that proposal instead.
@@ -100,17 +98,13 @@ impl Client {
     /// # Errors
     /// [`ClientError::NotParticipant`], [`ClientError::NoFreeSlot`], [`ClientError::Unchanged`], or if the change is
     /// invalid.
-    ///
-    /// [`ClientError::NotParticipant`]: crate::client::ClientError::NotParticipant
-    /// [`ClientError::NoFreeSlot`]: crate::client::ClientError::NoFreeSlot
-    /// [`ClientError::Unchanged`]: crate::client::ClientError::Unchanged
     pub fn propose(
         &mut self,
         page: &str,
         change: &Change,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        self.0.propose(page, change, options)
+        self.0.propose(page, change, options).map_err(ClientError::into_variant)
     }
 
     /// Proposes exactly what a petition requests. `id` is the petition's id, or its first six or more digits.
@@ -126,7 +120,7 @@ impl Client {
         id: &str,
         options: &ProposeOptions,
     ) -> Result<Proposal> {
-        self.0.propose_petition(page, id, options)
+        self.0.propose_petition(page, id, options).map_err(ClientError::into_variant)
     }
 
     /// Proposes to remove the signing participant from a page, and approves that.
@@ -134,7 +128,7 @@ impl Client {
     /// # Errors
     /// If the page has no other participant. Otherwise as [`Client::propose`].
     pub fn leave(&mut self, page: &str, options: &SignOptions) -> Result<Proposal> {
-        self.0.leave(page, options)
+        self.0.leave(page, options).map_err(ClientError::into_variant)
     }
 
     /// Compares a page with the text of a zone file (RFC 1035), and proposes the differences as a batch.
@@ -155,7 +149,7 @@ impl Client {
         zone: &[u8],
         options: &ApplyOptions,
     ) -> Result<ProposedBatch> {
-        self.0.apply_zone(page, file, zone, options)
+        self.0.apply_zone(page, file, zone, options).map_err(ClientError::into_variant)
     }
 
     /// Makes a whole name point to a value, as `djdns set` does. The value replaces the name's values of the same kind.
@@ -168,7 +162,7 @@ impl Client {
     /// If the name is in none of this machine's pages, if the value is invalid or could never be served, or if the page refuses
     /// the change.
     pub fn set(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.0.set(name, value, options)
+        self.0.set(name, value, options).map_err(ClientError::into_variant)
     }
 
     /// Adds a value to a name and keeps the name's other values, as `djdns add` does. See [`Client::set`] for `value`.
@@ -176,7 +170,7 @@ impl Client {
     /// # Errors
     /// As [`Client::set`].
     pub fn add(&mut self, name: &Name, value: &[&str], options: &SetOptions) -> Result<Submitted> {
-        self.0.add(name, value, options)
+        self.0.add(name, value, options).map_err(ClientError::into_variant)
     }
 
     /// Deletes a value of a name, as `djdns delete` does. The names below the name stay.
@@ -192,7 +186,7 @@ impl Client {
         value: &[&str],
         options: &ProposeOptions,
     ) -> Result<Submitted> {
-        self.0.delete(name, value, options)
+        self.0.delete(name, value, options).map_err(ClientError::into_variant)
     }
 
     /// Proposes the opposite of a proposal or batch that took effect. `id` is its id, or the first six or more digits.
@@ -204,7 +198,7 @@ impl Client {
     /// # Errors
     /// If nothing can be undone, or the change was not a change of names. Otherwise as [`Client::propose`].
     pub fn revert(&mut self, page: &str, id: &str, options: &ProposeOptions) -> Result<Reverted> {
-        self.0.revert(page, id, options)
+        self.0.revert(page, id, options).map_err(ClientError::into_variant)
     }
 
     /// Votes on proposals and batches. Each of `ids` is an id, or its first six or more digits.
@@ -220,6 +214,6 @@ impl Client {
         choice: Choice,
         options: &SignOptions,
     ) -> Result<Tally> {
-        self.0.vote(page, ids, choice, options)
+        self.0.vote(page, ids, choice, options).map_err(ClientError::into_variant)
     }
 }

@@ -189,9 +189,11 @@ fn a_claim_moves_records_and_refuses_taken_names() {
         ("a.localhost", "answers it itself"),
     ] {
         let failure = claim_in_club(text).unwrap_err();
-        assert!(failure.message.contains(why), "{text}: {failure}");
+        assert!(failure.to_string().contains(why), "{text}: {failure}");
     }
-    assert!(claim_name(&node, &name("club"), None).unwrap_err().message.contains("another page"));
+    assert!(
+        claim_name(&node, &name("club"), None).unwrap_err().to_string().contains("another page")
+    );
     assert_eq!(node.name_keys().unwrap().len(), 1);
     release_name(&node, &name("home.club")).unwrap();
     assert!(node.name_keys().unwrap().is_empty() && node.page(&home.page).is_none());

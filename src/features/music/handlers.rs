@@ -6,7 +6,7 @@ use djdns_api::{
     failure::Failure,
     features::music::MusicProblem,
     problem::{BindFailure, BindReason, Problem},
-    report::peers::PEERS_OFF_MESSAGE,
+    text::error::peer::describe_peers_off,
 };
 use djdns_base::id::Id;
 use djdns_daemon::{
@@ -117,7 +117,7 @@ pub(crate) fn move_copies_to_successor(api: Api<'_>, old: &Id, new: &Id) -> Resu
 
 fn require_peers(api: Api<'_>) -> Result<&PeersService, Failure> {
     let running = api.daemon.ok_or(MusicError::NoDaemon)?;
-    running.peers().ok_or_else(|| Failure::unreachable(PEERS_OFF_MESSAGE))
+    running.peers().ok_or_else(|| Failure::unreachable(describe_peers_off()))
 }
 
 /// The record of a content, from any page.
@@ -166,7 +166,7 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
     let Some(daemon) = api.daemon else { return Vec::new() };
     let files = match api.node.content() {
         Ok(store) => lost_files_problem(api.node, store.lost_pinned_contents()),
-        Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.message }),
+        Err(failure) => Some(MusicProblem::StoreUnreadable { cause: failure.to_string() }),
     };
 
     let mut problems = Vec::from_iter(files);

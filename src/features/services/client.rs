@@ -195,7 +195,7 @@ pub fn unshare(client: &mut Client, name: &Name, options: &ShareOptions) -> Resu
                     "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
                 );
                 // Without a member's key, or on a full disk, closing is all that this machine can do.
-                match error {
+                match error.variant() {
                     ClientError::NoFreeSlot { .. } | ClientError::WrongPassphrase { .. } => {
                         client.report_omission(message);
                     }

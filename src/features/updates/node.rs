@@ -194,7 +194,7 @@ fn try_commit_update_batch(
     }
     let entries = edits.into_changed_entries();
     if results.iter().any(Result::is_ok)
-        && let Some(message) = node.behind_message(&state, page)
+        && let Some(message) = node.behind_refusal(&state, page).map(|refusal| refusal.to_string())
     {
         // A peer that is on is in step within moments of the start.
         let uptime = node.uptime();
@@ -232,9 +232,9 @@ fn updatable_page<'s>(
 ) -> Result<&'s Governance, UpdateWriteError> {
     let id = key.page();
     let name = key.name();
-    check_not_forked(state, &id).map_err(|failure| failure.message)?;
-    if let Some(message) = state.repair_message(&id) {
-        return Err(message.into());
+    check_not_forked(state, &id).map_err(|failure| failure.to_string())?;
+    if let Some(refusal) = state.repair_refusal(&id) {
+        return Err(refusal.to_string().into());
     }
     let Some(page) = state.page(&id) else {
         return Err(match state.pages.contains_key(&id) {
@@ -338,7 +338,7 @@ fn write_update(
     let records: Vec<Record> = std::iter::once(note.record()).chain(records).collect();
     let fits = node.check_memory_for_change(state, page.page(), &records);
     fits.map_err(|refusal| refusal.to_string())?;
-    node.store.append(&id, &records).map_err(|error| sentence(error).message)?;
+    node.store.append(&id, &records).map_err(|error| sentence(error).to_string())?;
     state.entry_or_default(&id).is_used = true;
     node.publish_changed_page(state, page, &changed);
     Ok(())

@@ -10,6 +10,7 @@ use djdns_api::{
     review::FinalChange,
     text::proposal::choice_label,
 };
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     Change, ClientError, Id, Name, NewRecord, Page, Proposal, RecordType, Result, pages::export,
     parse, review::ReviewsById, signing::KeyNames, timeline,
@@ -363,8 +364,12 @@ fn list_proposals(call: &mut ToolCall) -> Result<Value> {
 
 fn propose(call: &mut ToolCall) -> Result<Value> {
     let key = call.toolbox.proposer.as_ref();
-    let key =
-        key.ok_or_else(|| ClientError::refused("the server was started without --propose-as"))?;
+    let key = key.ok_or_else(|| {
+        ClientError::refused(
+            message!("the server has no key for proposals")
+                .step(step!("Start it with " {"--propose-as"})),
+        )
+    })?;
     let page = call.page_argument()?;
     let name = call.required_argument("name");
     let rtype = call.record_type_argument()?;

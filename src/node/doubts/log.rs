@@ -11,8 +11,9 @@
 use djdns_api::{
     failure::Failure,
     problem::{Problem, ProblemKind, Remedy},
+    text::display_domain,
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::message::message};
 use djdns_governance::{Governance, height::OpenHeight};
 use djdns_store::{StoreError, Vote, files};
 
@@ -64,9 +65,9 @@ impl Node {
     }
 
     /// Why this node neither seals a page nor takes changes of it.
-    pub fn behind_message(&self, state: &NodeState, page: &Governance) -> Option<String> {
+    pub fn behind_refusal(&self, state: &NodeState, page: &Governance) -> Option<Failure> {
         let problem = self.copy_problem(state, page).or_else(|| self.behind_problem(state, page));
-        problem.map(|problem| problem.to_string())
+        problem.map(Failure::from)
     }
 
     /// Why this node may lack seals or statements of its own on a page.
@@ -134,7 +135,7 @@ impl Node {
         if let Some(problem) = &behind
             && self.lost_seal_height(&state, page).is_some()
         {
-            return Err(Failure::refused(problem));
+            return Err(problem.clone().into());
         }
 
         let was_stopped = self.confirm_page_of_copy(&mut state, page)?;
@@ -146,14 +147,16 @@ impl Node {
             if was_stopped {
                 return Ok(true);
             }
-            return Err(Failure::refused(format!(
-                "other nodes seal {} too, so only they can show that this node is up to date\n\
-                 Start djdns, and keep it running until another node of the page is online",
-                page.page().name()
-            )));
+            return Err(Failure::refused(
+                message!(
+                    "other nodes seal {} too, so only they can show that this node is up to date",
+                    display_domain(page.page().name())
+                )
+                .step("Start djdns, and keep it running until another node of the page is online"),
+            ));
         }
 
-        self.journal_newest_seal(page).map_err(Failure::refused)?;
+        self.journal_newest_seal(page).map_err(sentence)?;
         state.doubts.end_log_doubt_durably(&self.store, id).map_err(sentence)?;
         self.notify_secondaries(&id);
         state.entry_or_default(&id).sealing.schedule_seal(Some(Timestamp::EPOCH));

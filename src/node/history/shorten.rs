@@ -55,8 +55,7 @@ impl Node {
         let store = &self.store;
         let window = self.window_at_page(cut.page.page());
         let snapshot = Node::snapshot_records(&cut.page, cut.certificates, window.clone());
-        let mut records: Vec<Record> =
-            snapshot.map_err(|failure| anyhow::anyhow!(failure.message))?.collect();
+        let mut records: Vec<Record> = snapshot?.collect();
         let snapshot_bytes: usize = records.iter().map(|record| record.bytes.len()).sum();
         let is_claimed = self.name_key(&id).is_some();
         let (served, mark) = {

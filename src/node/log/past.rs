@@ -1,7 +1,7 @@
 //! Restores a page as it was under an earlier seal, from its log.
 
-use djdns_api::{error::page::PageError, failure::Failure};
-use djdns_base::id::Kind;
+use djdns_api::{error::page::PageError, failure::Failure, text::display_domain};
+use djdns_base::{id::Kind, util::message::message};
 use djdns_governance::{Governance, seal::SealRecord};
 use djdns_page::Page;
 use djdns_store::Cursor;
@@ -36,11 +36,10 @@ impl Node {
         let read = self.read_from(&page.page().id(), Cursor::START);
         let (mut log, _) = read.map_err(|error| unsound(&error))?;
         log.truncate_after_height(height).map_err(|next| {
-            Failure::not_found(format!(
-                "the state of {name} at height {height} is not stored on this machine\n\
-                 This machine fetched the page from a peer without its early history. Instead, choose a height \
-                 from {next} on, or use a node that has had the page for longer"
-            ))
+            Failure::not_found(message!(
+                    "the state of {} at height {height} is not stored on this machine", display_domain(name);
+                    "This machine fetched the page from a peer without its early history"
+                ).step(format!("Instead, choose a height from {next} on, or use a node that has had the page for longer")).joined(". "))
         })?;
         let start = log.start(Check::Trusted, progress).map_err(|error| unsound(&error))?;
         let past = log.replay(start.page, Check::Trusted, progress);

@@ -48,7 +48,7 @@ pub fn move_ready_to_outboxes(node: &Node, now: Timestamp) -> bool {
         if let Err(failure) = queued {
             node.add_problem(StorageProblem::JoinRequestNotSent {
                 page: petition.page(),
-                cause: failure.message,
+                cause: failure.to_string(),
             });
         }
     }

@@ -104,7 +104,7 @@ pub fn hand_in(node: &Node, from: IpAddr, bytes: &[u8], now: u64) -> PetitionAns
         })?;
         Ok(adjust_answer_if_renewed(node, &page, answer))
     });
-    taken.unwrap_or_else(|failure| PetitionAnswer::NotTaken(failure.message))
+    taken.unwrap_or_else(|failure| PetitionAnswer::NotTaken(failure.to_string()))
 }
 
 /// The outcome of a petition, as a peer is answered.
@@ -334,7 +334,7 @@ fn adjust_answer_if_renewed(
     answer: PetitionAnswer,
 ) -> PetitionAnswer {
     match (answer, check_page_not_renewed(node, page)) {
-        (PetitionAnswer::Waiting(_), Err(why)) => PetitionAnswer::NotTaken(why.message),
+        (PetitionAnswer::Waiting(_), Err(why)) => PetitionAnswer::NotTaken(why.to_string()),
         (answer, _) => answer,
     }
 }

@@ -10,7 +10,12 @@ use std::{
 };
 
 use djdns_api::{failure::Failure, problem::StorageProblem};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{message::message, mutex::lock},
+};
 use djdns_governance::petition::{
     Petition, Refusal,
     inbox::{Fate, Row},
@@ -130,7 +135,7 @@ pub fn withdraw(node: &Node, withdrawal: &Refusal, now: Timestamp) -> Result<(),
 }
 
 fn refusal_error(refusal: OutboxRefusal) -> Failure {
-    Failure::refused(format!("the request is refused: {refusal}"))
+    Failure::refused(message!("the request is refused: ").because(refusal.message()))
 }
 
 /// Petitions sent to a page whose id starts with these digits. Their hosts are asked again soon, since a
@@ -234,7 +239,7 @@ pub fn record_host_stages(
 /// Turns an error of this node's disk into a notice, so that the other pages go on.
 pub(super) fn report_error_or_default<T: Default>(node: &Node, done: Result<T, Failure>) -> T {
     done.unwrap_or_else(|failure| {
-        node.add_problem(StorageProblem::OutboxFailed { cause: failure.message });
+        node.add_problem(StorageProblem::OutboxFailed { cause: failure.to_string() });
         T::default()
     })
 }

@@ -120,9 +120,9 @@ pub fn dismiss_other_histories(node: &Node, id: &Id, known: KnownSeal) -> Result
     save_ignored_rivals(node, &mut state, id, forks)
 }
 
-/// The message about a forked page, with the commands that resolve the fork.
-pub fn fork_message(name: &Name, id: &Id, forks: &Forks) -> Option<String> {
-    fork_problem(name, *id, forks).map(|problem| problem.to_string())
+/// The refusal for a forked page, with the steps that resolve the fork.
+pub fn fork_refusal(name: &Name, id: &Id, forks: &Forks) -> Option<Failure> {
+    fork_problem(name, *id, forks).map(Failure::from)
 }
 
 fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {

@@ -11,6 +11,7 @@
 use std::{collections::HashSet, mem::take, sync::Arc};
 
 use djdns_api::{
+    failure::Failure,
     problem::{Problem, ProblemKind, Remedy, StorageProblem},
     report::history::Cause,
 };
@@ -264,8 +265,8 @@ impl Node {
     }
 
     /// The message about a page that is being repaired.
-    pub fn repair_message(&self, id: &Id) -> Option<String> {
-        self.lock_state().repair_message(id)
+    pub fn repair_refusal(&self, id: &Id) -> Option<Failure> {
+        self.lock_state().repair_refusal(id)
     }
 
     /// The pages that are being repaired.
@@ -288,7 +289,7 @@ impl Node {
             return;
         };
         self.continue_repair(id);
-        if let Some(message) = self.repair_message(id) {
+        if let Some(message) = self.repair_refusal(id) {
             return tracing::warn!("{message}");
         }
         let Some(page) = self.page(id) else { return };
@@ -329,9 +330,9 @@ impl NodeState {
         Some((passed.into_values().collect(), is_complete))
     }
 
-    /// See [`Node::repair_message`].
-    pub fn repair_message(&self, id: &Id) -> Option<String> {
-        self.repair_problem(id).map(|problem| problem.to_string())
+    /// See [`Node::repair_refusal`].
+    pub fn repair_refusal(&self, id: &Id) -> Option<Failure> {
+        self.repair_problem(id).map(Failure::from)
     }
 
     fn repair_problem(&self, id: &Id) -> Option<Problem> {

@@ -48,7 +48,7 @@ impl RoundMessageFile {
         let content =
             height.filter(|_| wanted != RoundMessageFile::Nothing).map(OpenHeight::encode_messages);
         if let Err(error) = store.set_page_file(id, PageFile::Carried, content.as_deref()) {
-            let why = sentence(error).message;
+            let why = sentence(error).to_string();
             tracing::warn!(page = %id, "the votes on the next seal could not be stored: {why}");
         }
         // After a failure the next change is stored. The signers still have their votes.

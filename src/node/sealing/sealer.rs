@@ -169,7 +169,7 @@ fn restore_height(node: &Node, page: &Governance) -> Result<OpenHeight, HeldBack
     let key = node.key();
     let next = page.page().height() + 1;
 
-    let unreadable = |error| HeldBack::JournalUnreadable { cause: sentence(error).message };
+    let unreadable = |error| HeldBack::JournalUnreadable { cause: sentence(error).to_string() };
     let journal = node.store.open_height(&id, &key.raw());
     let journal = journal.map_err(unreadable)?;
     let restored = journal.as_ref().map(|journal| OpenHeight::restore(page, &key, journal));

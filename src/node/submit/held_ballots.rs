@@ -194,8 +194,8 @@ pub fn release_due(node: &Node) {
 fn publish(node: &Node, state: &mut NodeState, ballot: &Statement) -> Result<(), Failure> {
     let id = ballot.page();
     check_not_forked(state, &id)?;
-    if let Some(message) = state.repair_message(&id) {
-        return Err(Failure::refused(message));
+    if let Some(refusal) = state.repair_refusal(&id) {
+        return Err(refusal);
     }
 
     let Some(page) = state.page(&id) else { return Ok(()) };

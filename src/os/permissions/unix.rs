@@ -145,12 +145,13 @@ pub(crate) fn ownership(path: &Path) -> Option<String> {
     Some(format!("{} and has mode {:04o}", users::name(file.uid()), mode(&file)))
 }
 
-/// The command that makes a file private, in backticks.
-pub fn private_command(path: &Path) -> String {
+/// The command that makes a file private.
+pub(super) fn private_commands(path: &Path) -> Vec<String> {
     let path = path.display().to_string();
-    match path.contains([' ', '\'']) {
-        true => format!("`chmod 600 '{}'`", path.replace('\'', r"'\''")),
-        false => format!("`chmod 600 {path}`"),
+    if path.contains([' ', '\'']) {
+        vec![format!("chmod 600 '{}'", path.replace('\'', r"'\''"))]
+    } else {
+        vec![format!("chmod 600 {path}")]
     }
 }
 

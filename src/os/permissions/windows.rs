@@ -299,15 +299,18 @@ pub(crate) fn ownership(path: &Path) -> Option<String> {
     }
 }
 
-/// The commands that make a file private, in backticks. They work in cmd and in PowerShell.
-pub fn private_command(path: &Path) -> String {
+/// The commands that make a file private. They work in cmd and in PowerShell.
+pub(super) fn private_commands(path: &Path) -> Vec<String> {
     let dir = access(parent(path)).unwrap_or_default();
     let grants = |process: ProcessIdentity| -> String {
         process.for_new_file(&dir).iter().map(|account| format!(" *{account}:F")).collect()
     };
     let path = path.display();
     let grants = process().map(grants).unwrap_or_default();
-    format!("`icacls \"{path}\" /reset`, then `icacls \"{path}\" /inheritance:r /grant{grants}`")
+    vec![
+        format!("icacls \"{path}\" /reset"),
+        format!("icacls \"{path}\" /inheritance:r /grant{grants}"),
+    ]
 }
 
 /// The [`mode`] of a secret file, if other users can use the file and its file system can change that.

@@ -146,7 +146,7 @@ impl ClubSimulation<'_> {
         self.people[newcomer].is_changing = true;
         self.switch_on(machine)?;
         if let Some(node) = self.node_of(newcomer) {
-            node.admit_page(history, &mut |_, _, _| {}).map_err(|failure| failure.message)?;
+            node.admit_page(history, &mut |_, _, _| {}).map_err(|failure| failure.to_string())?;
         }
         self.world.report_changes_and_check(machine);
 

@@ -82,7 +82,7 @@ impl ClubSimulation<'_> {
         let kept = pages.map(|page| page.page().height()).max().unwrap_or_default();
         self.world.seals.retain(|(_, height), _| *height <= kept);
 
-        node.accept_fork_risk(&self.page).map_err(|failure| failure.message)?;
+        node.accept_fork_risk(&self.page).map_err(|failure| failure.to_string())?;
         self.world.report_changes_and_check(self.people[person].machine);
         self.log_story_line(format!("{} accepts the risk of a fork", self.people[person].name));
         Ok(())

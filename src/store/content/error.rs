@@ -1,8 +1,11 @@
 //! Why content cannot be stored or read.
 
-use std::{fmt, io};
+use std::io;
 
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{Message, display_message, message, step},
+};
 use djdns_content::limits::CONTENT_BYTES_MAX;
 
 /// Why content cannot be stored or read.
@@ -15,23 +18,26 @@ pub enum ContentError {
     Io { file: String, error: io::Error },
 }
 
-impl fmt::Display for ContentError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+display_message!(ContentError);
+
+impl ContentError {
+    pub fn message(&self) -> Message {
         use ContentError::*;
         match self {
-            NoRoom { wanted, held, max } => write!(
-                f,
-                "{wanted} bytes do not fit in the content store\n\
-                 {held} of {max} bytes are in use, and no unpinned content is left to remove.\n\
-                 Unpin a track with `djdns track pin --off`, or raise `max-size` in [content] in the configuration"
-            ),
-            DiskFull => write!(
-                f,
-                "the disk is full. Nothing was lost, and downloads resume when disk space is free"
-            ),
-            Size => write!(f, "the file is empty, or longer than {CONTENT_BYTES_MAX} bytes"),
-            Absent(content) => write!(f, "the content {content} is not stored on this node"),
-            Io { file, error } => write!(f, "{file}: {error}"),
+            NoRoom { wanted, held, max } => message!(
+                "{wanted} bytes do not fit in the content store";
+                "{held} of {max} bytes are in use, and no unpinned content is left to remove."
+            )
+            .step(step!(
+                "Unpin a track with " ["djdns track pin --off"] ", or raise `max-size` in [content] in the configuration"
+            )),
+            DiskFull => message!("the disk is full")
+                .cause("Nothing was lost, and downloads resume when disk space is free")
+                .joined(". ")
+                .with_code("disk-full"),
+            Size => message!("the file is empty, or longer than {CONTENT_BYTES_MAX} bytes"),
+            Absent(content) => message!("the content {content} is not stored on this node"),
+            Io { file, error } => message!("{file}: {error}"),
         }
     }
 }

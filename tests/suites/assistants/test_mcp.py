@@ -226,6 +226,8 @@ class Tools(lab.Test):
                 ("propose_change", {"page": "ourclub", "action": "set", "name": "a", "type": "A", "data": "--help"}, "invalid A"),
             ]:
                 self.assertIn(says, await it.error(tool, **arguments))
+            failure = (await it.client.call_tool("read_page", {"page": "missing"})).structured_content["error"]
+            self.assertEqual((failure["code"], failure["steps"][0]["command"]), ("no-such-page", "djdns page list"))
         refused = ann.execute("djdns", "mcp", "--propose-as", "stranger", check=False)
         self.assertEqual((refused.returncode != 0, refused.stdout), (True, ""))
 

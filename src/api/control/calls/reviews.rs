@@ -1,6 +1,6 @@
 //! The calls about proposals as people read them. `viewers` are the reader's keys.
 
-use djdns_base::{id::Id, key::RawKey};
+use djdns_base::{id::Id, key::RawKey, util::message::Message};
 use djdns_governance::petition::edit::Edit;
 
 use crate::{
@@ -21,5 +21,5 @@ declare_calls! {
     /// Counts the proposals, batches and petitions that wait for these keys.
     CountWaiting { viewers: Vec<RawKey> } -> usize;
     /// The change that a petition in a page's inbox requests, or why it is unknown (G13).
-    FindRequestedEdit { page: Id, petition: Id } -> Result<Edit, String>;
+    FindRequestedEdit { page: Id, petition: Id } -> Result<Edit, Message>;
 }

@@ -36,7 +36,7 @@ impl AppliedChanges {
             IrreversibleReason::RecordsNotStored(owner) => {
                 let page = self.page.clone();
                 let owner = owner.to_string();
-                ProposalError::RecordsNotStored { page, owner, operation: *id }.to_string()
+                ProposalError::RecordsNotStored { page, owner, operation: *id }.message().to_text()
             }
         };
         self.others.iter().map(sentence).collect()

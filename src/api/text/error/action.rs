@@ -173,13 +173,20 @@ impl Display for ActionError {
                 lost.stub().trim_end_matches('…')
             ),
 
-            FriendsOutOfRange { friends } => format!(
-                "a page is founded with 1 to {FRIENDS_MAX} friends, not {friends}\n\
-                 With --alone you are the only member. `djdns page create` founds a page with any list of participants"
-            ),
-            NoFriendAdmitted { page } => format!(
-                "no friend is admitted yet, so the founding cannot end\n\
-                 `djdns admit {}` shows who has requested to join",
+            FriendsOutOfRange { friends } => {
+                message!("a page is founded with 1 to {FRIENDS_MAX} friends, not {friends}")
+                    .step(step!("With " {"--alone"} " you are the only member"))
+                    .step(step!(["djdns page create"] " founds a page with any list of participants"))
+                    .joined(". ")
+            }
+            NoFriendAdmitted { page } => {
+                message!("no friend is admitted yet, so the founding cannot end").step(
+                    step!(["djdns admit {}", quote_page_name(page)] " shows who has requested to join")
+                        .action(RemedyPlace::Inbox),
+                )
+            }
+            NotFounding { page } => message!(
+                "--done has no effect, because {} is not being founded",
                 quote_page_name(page)
             ),
             NotFounding { page } => {

@@ -1,6 +1,6 @@
-//! The sentences of [`ClaimError`].
+//! The messages of [`ClaimError`].
 
-use std::fmt::{self, Display, Formatter};
+use djdns_base::util::message::{Message, message, step, to_message};
 
 use crate::{
     error::claim::ClaimError,
@@ -13,55 +13,52 @@ use crate::{
     },
 };
 
-impl Display for ClaimError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(ClaimError);
+
+impl ClaimError {
+    pub fn message(&self) -> Message {
         use ClaimError::*;
         match self {
-            NotClaimed { name } => write!(
-                f,
-                "this machine has not claimed {name}\n\
-                 `djdns name list` shows the claimed names. To claim it: `djdns name claim {}`",
-                quote_page_name(name)
-            ),
-            NotFollowed { name } => write!(
-                f,
-                "{name} does not follow this machine's addresses. `djdns name list` shows the names that do"
-            ),
-            StillClaimed { name } => write!(
-                f,
-                "this machine has claimed {0}\nRun `djdns name release {0}` first",
-                quote_page_name(name)
-            ),
-            TooMany => write!(
-                f,
-                "this machine has claimed {NAME_KEYS_MAX} names, which is the limit\n\
-                 Use names below a claimed name, or free a place with `djdns name release`"
-            ),
-            HidesPage { name } => write!(
-                f,
-                "{name} comes from another page, which a new page would hide on this machine\n\
-                 `djdns explain {}` shows that page. Claim the name by a vote, without `--page`\n\
-                 If you no longer need that page, remove it with `djdns page forget`",
-                quote_page_name(name)
-            ),
-            Taken { name, parent, owner, subpage } => write!(
-                f,
-                "{name} is taken: it belongs to the subpage {}\n\
-                 Choose another name. Participants can free this name with `djdns propose {} unlink {}`\n\
-                 The name is free once that change is final",
-                subpage.short(),
-                quote_page_name(parent),
-                shell_quote(owner)
-            ),
-            RecordsCannotMove { page, owner, cause } => write!(
-                f,
-                "the records of {} cannot move into the page {}\n{}\n\
-                 Replace them first, or delete them: `djdns delete {}`",
+            NotClaimed { name } => message!("this machine has not claimed {}", display_domain(name))
+                .step(step!(["djdns name list"] " shows the claimed names"))
+                .step(step!("To claim it: " ["djdns name claim {}", quote_page_name(name)]))
+                .joined(". ")
+                .with_code("name-not-claimed"),
+            NotFollowed { name } => {
+                message!("{} does not follow this machine's addresses", display_domain(name))
+                    .step(step!(["djdns name list"] " shows the names that do"))
+                    .joined(". ")
+            }
+            StillClaimed { name } => message!("this machine has claimed {}", quote_page_name(name))
+                .step(step!("Run " ["djdns name release {}", quote_page_name(name)] " first")),
+            TooMany => message!("this machine has claimed {NAME_KEYS_MAX} names, which is the limit")
+                .step(step!("Use names below a claimed name, or free a place with " ["djdns name release"])),
+            HidesPage { name } => message!(
+                "{} comes from another page, which a new page would hide on this machine",
+                display_domain(name)
+            )
+            .step(step!(["djdns explain {}", quote_page_name(name)] " shows that page"))
+            .step(step!("Claim the name by a vote, without " ["--page"]))
+            .joined(". ")
+            .step(step!("If you no longer need that page, remove it with " ["djdns page forget"])),
+            Taken { name, parent, owner, subpage } => {
+                message!("{} is taken: it belongs to the subpage {}", display_domain(name), subpage.short())
+                    .step("Choose another name")
+                    .step(step!(
+                        "Participants can free this name with "
+                        ["djdns propose {} unlink {}", quote_page_name(parent), shell_quote(owner)]
+                        "\nThe name is free once that change is final"
+                    ))
+                    .joined(". ")
+                    .with_code("name-taken")
+            }
+            RecordsCannotMove { page, owner, cause } => message!(
+                "the records of {} cannot move into the page {}",
                 full_name(page, owner),
-                display_domain(page),
-                capitalize(&cause.to_string()),
-                quote_full_name(owner, page)
-            ),
+                display_domain(page)
+            )
+            .cause(capitalize(&cause.to_string()))
+            .step(step!("Replace them first, or delete them: " ["djdns delete {}", quote_full_name(owner, page)])),
         }
     }
 }

@@ -1,16 +1,15 @@
-//! The sentences of [`ClientError`].
+//! The messages of [`ClientError`].
 
-use std::{
-    fmt::{self, Display, Formatter},
-    path::Path,
-};
+use std::path::Path;
 
+use djdns_base::util::message::{Message, display_message, message, step};
 use djdns_os::systemd;
 
 use crate::{
     error::{client::ClientError, daemon::DaemonError},
     files::SERVICE_DATA_DIR,
-    text::problem::RESTART_COMMAND,
+    problem::steps::RemedyPlace,
+    text::steps,
 };
 
 pub const OLDER_DAEMON_MESSAGE: &str = concat!(
@@ -19,86 +18,128 @@ pub const OLDER_DAEMON_MESSAGE: &str = concat!(
 );
 pub const WRONG_PASSPHRASE: &str = "the passphrase is wrong, or the file was changed";
 
-impl Display for ClientError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+display_message!(ClientError);
+
+impl ClientError {
+    /// The whole message, for a face or for another message.
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
         use ClientError::*;
-        f.write_str(&match self {
-            NoDaemon { data_dir } if data_dir.as_os_str() == SERVICE_DATA_DIR => {
-                "the system service is not running\n\
-                 Start it with `sudo systemctl start djdns`. `sudo journalctl -u djdns` shows why it has ended"
-                    .to_owned()
+        match self {
+            NoDaemon { data_dir } => describe_missing_daemon(data_dir).with_code("no-daemon"),
+            OlderDaemon => Message::new(OLDER_DAEMON_MESSAGE)
+                .step(steps::restart_daemon("To restart it with this version: "))
+                .with_code("older-daemon"),
+            UnexpectedResponse => DaemonError::UnexpectedResponse.message(),
+            PassphraseRequired { key } => {
+                message!("the key `{key}` needs a passphrase").with_code("passphrase-required")
             }
-            NoDaemon { data_dir } if systemd::has_user_service(Path::new("/"), data_dir) => format!(
-                "no daemon runs for {}. Start its service with `djdns system enable`",
-                data_dir.display()
-            ),
-            NoDaemon { data_dir } => {
-                format!("no daemon runs for {}. Start it with `djdns serve`", data_dir.display())
-            }
-            OlderDaemon => format!("{OLDER_DAEMON_MESSAGE}\nTo restart it with this version: `{RESTART_COMMAND}`"),
-            UnexpectedResponse => DaemonError::UnexpectedResponse.to_string(),
-            PassphraseRequired { key } => format!("the key `{key}` needs a passphrase"),
-            NameInUse { name } => format!(
-                "this machine already uses a page named {name}\n\
-                 Choose another name. To invite people to the existing page: `djdns invite {name}`"
-            ),
+            NameInUse { name } => message!("this machine already uses a page named {name}")
+                .step("Choose another name")
+                .step(step!("To invite people to the existing page: " ["djdns invite {name}"]))
+                .joined(". ")
+                .with_code("name-in-use"),
             File { action, path, cause, .. } => {
-                format!("{} cannot be {action}: {cause}", path.display())
+                message!("{} cannot be {action}: {cause}", path.display()).with_code("file-unusable")
             }
-            NotParticipant { key, page, command_page } => format!(
-                "{key} is not a participant of {page}, so it cannot vote or propose there\n\
-                 Choose another key with --as. `djdns page participants {command_page}` lists the participants"
-            ),
-            AdmissionPending { page, petition } => format!(
-                "the participants of {page} have not decided yet on your request to join\n\
-                 `djdns request status {}` shows their decision",
-                petition.short()
-            ),
-            AlreadyParticipant { key, page, command_page } => format!(
-                "{key} is a participant of {page}\n\
-                 Participants do not send requests. Propose the change instead: `djdns set NAME VALUE --page {command_page}`, or `djdns propose {command_page} …`"
-            ),
-            AmbiguousSigner { page, keys } => format!(
-                "several of your keys are participants of {page}: {}\nChoose one with --as",
-                keys.join(", ")
-            ),
-            Unchanged { name } => format!("`{name}` already has exactly these records"),
-            NoKey { name, is_elsewhere } => describe_missing_key(name.as_deref(), *is_elsewhere),
-            RootRequired => "only root can change this machine's settings".into(),
-            Cancelled => "the output was closed".into(),
-            WrongPassphrase { path } => format!("{}: {WRONG_PASSPHRASE}", path.display()),
-            Failed(failure) => failure.to_string(),
-            InvalidInput(message)
-            | WouldReplacePage { message, .. }
-            | WouldReplacePublicNames { message }
-            | OnlyCopy { message }
-            | NoConsent { message }
-            | NoFreeSlot { message, .. } => message.clone(),
-        })
+            NotParticipant { key, page, command_page } => {
+                message!("{key} is not a participant of {page}, so it cannot vote or propose there")
+                    .step(step!("Choose another key with " {"--as"}))
+                    .step(step!(["djdns page participants {command_page}"] " lists the participants"))
+                    .joined(". ")
+                    .with_code("not-participant")
+            }
+            AdmissionPending { page, petition } => {
+                message!("the participants of {page} have not decided yet on your request to join")
+                    .step(step!(["djdns request status {}", petition.short()] " shows their decision"))
+                    .with_code("admission-pending")
+            }
+            AlreadyParticipant { key, page, command_page } => {
+                message!("{key} is a participant of {page}"; "Participants do not send requests")
+                    .step(step!(
+                        "Propose the change instead: " ["djdns set NAME VALUE --page {command_page}"]
+                        ", or " ["djdns propose {command_page} …"]
+                    ))
+                    .joined(". ")
+                    .with_code("already-participant")
+            }
+            AmbiguousSigner { page, keys } => {
+                message!("several of your keys are participants of {page}: {}", keys.join(", "))
+                    .step(steps::choose_key())
+                    .with_code("ambiguous-signer")
+            }
+            Unchanged { name } => {
+                message!("`{name}` already has exactly these records").with_code("unchanged")
+            }
+            NoKey { name, is_elsewhere } => {
+                describe_missing_key(name.as_deref(), *is_elsewhere).with_code("no-key")
+            }
+            RootRequired => {
+                message!("only root can change this machine's settings").with_code("root-required")
+            }
+            Cancelled => message!("the output was closed"),
+            WrongPassphrase { path } => {
+                message!("{}: {WRONG_PASSPHRASE}", path.display()).with_code("wrong-passphrase")
+            }
+            Failed(failure) => failure.message(),
+            InvalidInput(text) | NoConsent { message: text } => Message::new(text),
+            WouldReplacePage { message, .. } => Message::new(message).with_code("would-replace-page"),
+            WouldReplacePublicNames { message } => {
+                Message::new(message).with_code("would-replace-public-names")
+            }
+            OnlyCopy { message } => Message::new(message).with_code("only-copy"),
+            NoFreeSlot { message, .. } => Message::new(message).with_code("no-free-slot"),
+            Explained { variant, message } => match variant.message().code() {
+                Some(code) => message.clone().with_code(code),
+                None => message.clone(),
+            },
+        }
     }
 }
 
-fn describe_missing_key(name: Option<&str>, is_elsewhere: bool) -> String {
-    let problem = match name {
-        Some(name) => format!("you have no key `{name}`. See `djdns key list`"),
-        None => "you have no identity key".to_owned(),
+fn describe_missing_daemon(data_dir: &Path) -> Message {
+    if data_dir.as_os_str() == SERVICE_DATA_DIR {
+        return message!("the system service is not running")
+            .step(step!("Start it with "["sudo systemctl start djdns"]))
+            .step(step!(["sudo journalctl -u djdns"] " shows why it has ended"))
+            .joined(". ");
+    }
+
+    let start = if systemd::has_user_service(Path::new("/"), data_dir) {
+        step!("Start its service with "["djdns system enable"])
+    } else {
+        steps::start_daemon()
     };
-    let remedy = match is_elsewhere {
-        true => {
-            "Import your key from its exported copy: `djdns key import NAME FILE`\n\
-                 With a recovery code, run `djdns join INVITATION --recover`\n\
-                 A key from `djdns key new NAME` cannot vote until the participants add it"
+    message!("no daemon runs for {}", data_dir.display()).step(start).joined(". ")
+}
+
+fn describe_missing_key(name: Option<&str>, is_elsewhere: bool) -> Message {
+    let missing = match name {
+        Some(name) => {
+            message!("you have no key `{name}`").step(step!("See "["djdns key list"])).joined(". ")
         }
-        false => {
-            "Create a key with `djdns key new NAME`, or import a copy with `djdns key import NAME FILE`"
-        }
+        None => message!("you have no identity key"),
     };
-    let demo = match name {
-        None if !is_elsewhere => {
-            "\nFor a club, `djdns found` or `djdns join` creates the key for you\n\
-             To try the demonstration, add `--as demo:alice`"
-        }
-        _ => "",
-    };
-    format!("{problem}\n{remedy}{demo}")
+    if is_elsewhere {
+        return missing
+            .step(step!("Import your key from its exported copy: " ["djdns key import NAME FILE"]))
+            .step(
+                step!("With a recovery code, run " ["djdns join INVITATION --recover"])
+                    .action(RemedyPlace::Joining),
+            )
+            .step(step!("A key from " ["djdns key new NAME"] " cannot vote until the participants add it"));
+    }
+
+    let missing = missing.step(step!(
+        "Create a key with " ["djdns key new NAME"] ", or import a copy with " ["djdns key import NAME FILE"]
+    ));
+    if name.is_some() {
+        return missing;
+    }
+    missing
+        .step(
+            step!("For a club, " ["djdns found"] " or " ["djdns join"] " creates the key for you")
+                .action(RemedyPlace::Joining),
+        )
+        .step(step!("To try the demonstration, add "["--as demo:alice"]))
 }

@@ -1,68 +1,78 @@
-//! The sentences of [`DaemonError`].
+//! The messages of [`DaemonError`].
 
-use std::fmt::{self, Display, Formatter};
+use std::path::Path;
 
-use djdns_base::time::lasted;
+use djdns_base::{
+    time::lasted,
+    util::message::{Message, message, step, to_message},
+};
 
-use crate::error::daemon::DaemonError;
+use crate::{error::daemon::DaemonError, text::steps};
 
-impl Display for DaemonError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+const USE_SAME_PROGRAM: &str =
+    "Use the djdns program that the daemon was started with, or update this program";
+
+to_message!(DaemonError);
+
+impl DaemonError {
+    pub fn message(&self) -> Message {
         use DaemonError::*;
+        let own_version = env!("CARGO_PKG_VERSION");
         match self {
-            NotRunning => write!(f, "no daemon is running. Start it with `djdns serve`"),
-            ConnectionLost { cause } => write!(
-                f,
-                "the daemon stopped responding ({cause})\n\
-                 The request may or may not have been executed. Check with `djdns status`"
-            ),
-            NewerDaemon { version } => write!(
-                f,
-                "the daemon runs djdns {version}, which is newer than this program ({})\n\
-                 Use the djdns program that the daemon was started with, or update this program",
-                env!("CARGO_PKG_VERSION")
-            ),
-            UnknownRequest => write!(
-                f,
-                "the daemon runs djdns {}, and does not understand this program\n\
-                 Nothing was changed. Use the djdns program that the daemon was started with, or update this program",
-                env!("CARGO_PKG_VERSION")
-            ),
-            UnreadableMessage { cause } => write!(
-                f,
-                "this program and the daemon do not understand each other\n\
-                 Cause: {cause}\n\
-                 They may be different builds of djdns. Restart the daemon: `djdns serve --restart`"
-            ),
-            UnexpectedResponse => write!(
-                f,
-                "the daemon sent an unexpected response\nIt may be a different version of djdns. Restart it"
-            ),
-            DiskHangs { waited } => write!(
-                f,
-                "the daemon's disk has not responded for {}\n\
-                 It hangs, or is very slow. Until it responds, this machine stores and signs nothing. A change that you requested may be made later\n\
-                 Check the disk or network share of the data directory, and look for errors in the system's log",
-                lasted(waited.as_secs())
-            ),
-            DeniedAsRoot => write!(
-                f,
-                "djdns drops root's privileges, so it can only use files that root owns\n\
-                 Run djdns as the owner of the data directory, or choose another directory with --data-dir"
-            ),
-            QueryLogOff => write!(
-                f,
-                "the query log is off, so djdns does not know who asked what\n\
-                 Turn it on with `djdns config set query-log true`. `djdns stats` has the counts without it"
-            ),
-            QueryLogPrivate => write!(
-                f,
-                "only the daemon's account and root can read the query log\n\
-                 It shows what people look at. Run the command as that account, or with administrator rights"
-            ),
-            FileNotLost { name } => {
-                write!(f, "no file named `{name}` is lost\n`djdns repair` lists the lost files")
+            NotRunning => message!("no daemon is running")
+                .step(steps::start_daemon())
+                .joined(". ")
+                .with_code("no-daemon"),
+            ConnectionLost { cause } => {
+                message!("the daemon stopped responding ({cause})"; "The request may or may not have been executed")
+                    .step(step!("Check with " ["djdns status"]))
+                    .joined(". ")
+                    .with_code("connection-lost")
             }
+            NewerDaemon { version } => {
+                message!("the daemon runs djdns {version}, which is newer than this program ({own_version})")
+                    .step(USE_SAME_PROGRAM)
+                    .with_code("newer-daemon")
+            }
+            UnknownRequest => {
+                message!("the daemon runs djdns {own_version}, and does not understand this program"; "Nothing was changed")
+                    .step(USE_SAME_PROGRAM)
+                    .joined(". ")
+            }
+            UnreadableMessage { cause } => {
+                message!("this program and the daemon do not understand each other"; "Cause: {cause}")
+                    .cause("They may be different builds of djdns")
+                    .step(steps::restart_daemon("Restart the daemon: "))
+                    .joined(". ")
+            }
+            UnexpectedResponse => {
+                message!("the daemon sent an unexpected response"; "It may be a different version of djdns")
+                    .step("Restart it")
+                    .joined(". ")
+            }
+            DiskHangs { waited } => message!("the daemon's disk has not responded for {}", lasted(waited.as_secs()))
+                .cause(
+                    "It hangs, or is very slow. Until it responds, this machine stores and signs nothing. \
+                     A change that you requested may be made later",
+                )
+                .step("Check the disk or network share of the data directory, and look for errors in the system's log")
+                .with_code("disk-hangs"),
+            DeniedAsRoot => message!("djdns drops root's privileges, so it can only use files that root owns")
+                .step(step!(
+                    "Run djdns as the owner of the data directory, or choose another directory with " {"--data-dir"}
+                )),
+            QueryLogOff => message!("the query log is off, so djdns does not know who asked what")
+                .step(step!("Turn it on with " ["djdns config set query-log true"]))
+                .step(step!(["djdns stats"] " has the counts without it"))
+                .joined(". ")
+                .with_code("query-log-off"),
+            QueryLogPrivate => {
+                message!("only the daemon's account and root can read the query log"; "It shows what people look at")
+                    .step("Run the command as that account, or with administrator rights")
+                    .joined(". ")
+            }
+            FileNotLost { name } => message!("no file named `{name}` is lost")
+                .step(step!(["djdns repair"] " lists the lost files")),
         }
     }
 }
@@ -73,11 +83,13 @@ pub const DEMO_ROOT_WARNING: &str = "\
     so do not rely on its names. It stops with your first real page.";
 
 /// Why a daemon stops by itself.
-pub fn describe_replaced_data_dir(dir: &std::path::Path) -> String {
-    format!(
-        "the daemon has stopped, because its data directory is gone\n\
-         {} is missing or another directory now, as when a disk is mounted or unmounted there\n\
-         djdns has changed nothing there. Check that the right disk is mounted, and run `djdns serve`",
+pub fn describe_replaced_data_dir(dir: &Path) -> Message {
+    message!(
+        "the daemon has stopped, because its data directory is gone";
+        "{} is missing or another directory now, as when a disk is mounted or unmounted there\n\
+         djdns has changed nothing there",
         dir.display()
     )
+    .step(steps::start_daemon_with("Check that the right disk is mounted, and run "))
+    .joined(". ")
 }

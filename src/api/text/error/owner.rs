@@ -1,8 +1,12 @@
-//! The sentences of [`OwnerError`] and [`OwnerNote`].
+//! The messages of [`OwnerError`] and [`OwnerNote`].
 
-use std::fmt;
-
-use djdns_base::util::people::{DisplayNames, DisplayWithNames, display_unnamed};
+use djdns_base::{
+    id::Id,
+    util::{
+        message::{Message, message, step, to_message},
+        people::DisplayNames,
+    },
+};
 use djdns_governance::owners::{
     AuthorRelation,
     direct::OwnerRecordChange,
@@ -15,97 +19,113 @@ use djdns_page::record::RecordType;
 
 use crate::{
     error::owner::{OwnerError, OwnerNote},
+    problem::steps::RemedyStep,
     text::shell_word::{quote_page_name, shell_quote},
 };
 
-impl fmt::Display for OwnerError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+to_message!(OwnerError);
+to_message!(OwnerNote);
+
+impl OwnerError {
+    pub fn message(&self) -> Message {
         use OwnerError::*;
-        f.write_str(&match self {
-            LeftOut { page, request, obstacle } => {
+        match self {
+            LeftOut { page, request, obstacle } => describe_left_out_request(page, *request, obstacle),
+            JoinInBatch { page, request } => {
                 let page = shell_quote(page);
                 let request = request.short();
-                let remedy = match &**obstacle {
-                    RequestSkipReason::NoFreeSlot => "Approve it when your other proposals are final".into(),
-                    RequestSkipReason::Contested { proposal, .. } => format!(
-                        "To prefer this request, first reject that proposal: `djdns vote {page} {} reject`",
-                        proposal.short()
-                    ),
-                    RequestSkipReason::Rejected { proposal, .. } => format!(
-                        "To refuse it: `djdns requests {page} {request} --refuse --reason TEXT`\n\
-                         A member can also change her vote: `djdns vote {page} {}`",
-                        proposal.short()
-                    ),
-                    RequestSkipReason::Linked { name, .. } => format!(
-                        "Use `relink` or `unlink`, which need more votes: `djdns propose {page} unlink {}`",
-                        shell_quote(name)
-                    ),
-                    _ => format!("To refuse it: `djdns requests {page} {request} --refuse --reason TEXT`"),
-                };
-                format!("the request {request} is not proposed: {}\n{remedy}", describe_obstacle(obstacle))
+                message!("the request {request} asks to join, and is proposed by itself")
+                    .step(step!(["djdns propose {page} --from-request {request}"]))
+                    .joined(": ")
+                    .step(step!(["djdns admit {page} --all"] " admits many people with one vote"))
             }
-            JoinInBatch { page, request } => format!(
-                "the request {0} asks to join, and is proposed by itself: `djdns propose {1} --from-request {0}`\n\
-                 `djdns admit {1} --all` admits many people with one vote",
-                request.short(),
-                shell_quote(page)
-            ),
-            NoSlotForOwner { name } => format!(
-                "nothing was proposed: this change also removes the owner of `{name}`, and you have only one free slot\n\
-                 Run this again when your other proposals are final"
-            ),
-            NotOwner { name, owner: Some(owner) } => format!(
-                "you do not own `{name}`: its owner is {}\nIf that key is yours, choose it with --as",
-                owner.stub()
-            ),
-            NotOwner { name, owner: None } => format!(
-                "`{name}` has no recorded owner\n\
-                 A name below an owned name goes with that name. To remove only its records, request `delete`"
-            ),
-            AlreadyOwner { name } => format!("you already own `{name}`. Give the key of the new owner"),
-        })
+            NoSlotForOwner { name } => message!(
+                "nothing was proposed: this change also removes the owner of `{name}`, and you have only one free slot"
+            )
+            .step("Run this again when your other proposals are final")
+            .with_code("no-free-slot"),
+            NotOwner { name, owner: Some(owner) } => {
+                message!("you do not own `{name}`: its owner is {}", owner.stub())
+                    .step(step!("If that key is yours, choose it with " {"--as"}))
+                    .with_code("not-owner")
+            }
+            NotOwner { name, owner: None } => {
+                message!("`{name}` has no recorded owner"; "A name below an owned name goes with that name")
+                    .step("To remove only its records, request `delete`")
+                    .joined(". ")
+                    .with_code("not-owner")
+            }
+            AlreadyOwner { name } => {
+                message!("you already own `{name}`").step("Give the key of the new owner").joined(". ")
+            }
+        }
     }
 }
 
-display_unnamed!(OwnerNote);
+fn describe_left_out_request(page: &str, request: Id, obstacle: &RequestSkipReason) -> Message {
+    let page = shell_quote(page);
+    let request = request.short();
+    let left_out =
+        message!("the request {request} is not proposed: {}", describe_obstacle(obstacle));
+    let refuse = step!("To refuse it: "["djdns requests {page} {request} --refuse --reason TEXT"]);
+    match obstacle {
+        RequestSkipReason::NoFreeSlot => left_out.step("Approve it when your other proposals are final"),
+        RequestSkipReason::Contested { proposal, .. } => left_out.step(step!(
+            "To prefer this request, first reject that proposal: " ["djdns vote {page} {} reject", proposal.short()]
+        )),
+        RequestSkipReason::Rejected { proposal, .. } => left_out
+            .step(refuse)
+            .step(step!("A member can also change her vote: " ["djdns vote {page} {}", proposal.short()])),
+        RequestSkipReason::Linked { name, .. } => left_out.step(step!(
+            "Use `relink` or `unlink`, which need more votes: " ["djdns propose {page} unlink {}", shell_quote(name)]
+        )),
+        _ => left_out.step(refuse),
+    }
+}
 
-impl DisplayWithNames for OwnerNote {
-    fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
+impl OwnerNote {
+    /// The note with the first letters of each key.
+    pub fn message(&self) -> Message {
+        self.message_with_names(&DisplayNames::unnamed())
+    }
+
+    pub fn message_with_names(&self, people: &DisplayNames) -> Message {
         use OwnerNote::*;
-        f.write_str(&match self {
-            NotFromOwner { request, owner } => format!(
+        match self {
+            NotFromOwner { request, owner } => message!(
                 "the request {} is not from the owner of the name, who is {}",
                 request.short(),
                 people.brief_name(owner)
             ),
-            Outdated { request } => format!(
+            Outdated { request } => message!(
                 "the request {} is not newer than the owner's last applied request",
                 request.short()
             ),
-            OwnerRemoved { name } => format!("this also removes the owner of `{name}`"),
+            OwnerRemoved { name } => message!("this also removes the owner of `{name}`"),
             VoteCovers(OwnerRecordChange { name, after: Some(owner), .. }) => {
-                format!("your vote also covers that {} owns `{name}`", people.brief_name(owner))
+                message!("your vote also covers that {} owns `{name}`", people.brief_name(owner))
             }
             VoteCovers(OwnerRecordChange { name, .. }) => {
-                format!("your vote also covers that `{name}` loses its owner")
+                message!("your vote also covers that `{name}` loses its owner")
             }
-            Approved { page, request, name } => format!(
+            Approved { page, request, name } => message!(
                 "{}: approved the request {} for `{name}`, from its owner",
                 quote_page_name(page),
                 request.short()
             ),
-            NeedsPerson { page, request, reason } => format!(
+            NeedsPerson { page, request, reason } => message!(
                 "{}: the request {} waits for a person: {}",
                 quote_page_name(page),
                 request.short(),
                 describe_manual_review_reason(reason)
             ),
-            NoRequestsArrive { page } => format!(
-                "this machine does not host {0}, so requests from other machines do not arrive here\n\
-                 To host it: `djdns host {0}`",
-                quote_page_name(page)
-            ),
-        })
+            NoRequestsArrive { page } => {
+                let host = RemedyStep::Host { page: page.to_string() };
+                let page = quote_page_name(page);
+                message!("this machine does not host {page}, so requests from other machines do not arrive here")
+                    .step(step!("To host it: " ["djdns host {page}"]).action(host))
+            }
+        }
     }
 }
 

@@ -47,12 +47,12 @@ fn forget_page(client: &mut Client, page: &str, force: bool) -> Result<String, F
     }
 
     let options = ForgetOptions { untrust: true, force };
-    let forgotten = client.forget_page(page, &options).map_err(|error| match error {
+    let forgotten = client.forget_page(page, &options).map_err(|error| match error.variant() {
         ClientError::OnlyCopy { .. } => FormRefusal::for_field(
             "force",
             "no connected machine is known to have all changes that were made here. If none has them, they are lost.",
         ),
-        error => error.into(),
+        _ => error.into(),
     })?;
     if let Some(page) = djdns_client::Id::from_hex(page) {
         client.forget_return(page);

@@ -182,7 +182,7 @@ fn bundles_are_checked_like_other_input() {
     let mut home = Home::new();
     let (demonstration, _) = home.bundle("ff.ct");
     let failure = home.carry(&demonstration).unwrap_err();
-    assert!(failure.message.contains("never imported"), "{failure}");
+    assert!(failure.to_string().contains("never imported"), "{failure}");
 }
 
 /// A page that two nodes with one key sealed differently, and both versions.
@@ -233,7 +233,7 @@ fn a_forked_page_waits_for_the_operator() {
         assert!(notices.iter().any(is_it), "{notices:?}");
         assert!(home.reasons("brick.forked.ct").iter().any(is_it));
         let failure = home.carry(&one.bundle()).unwrap_err();
-        assert!(failure.message.contains("is forked"), "{failure}");
+        assert!(failure.to_string().contains("is forked"), "{failure}");
         assert!(home.verify(id, true).unwrap().forked.is_some_and(|fork| is_it(&fork.to_string())));
         let resolve = calls::ResolveName {
             name: name("brick.forked.ct"),
@@ -257,7 +257,7 @@ fn a_forked_page_waits_for_the_operator() {
         assert!(kinds.contains(&RowKind::Decision) && kinds.contains(&RowKind::Fork), "{kinds:?}");
         // The rejected branch is no fork any more, and is not followed.
         let failure = home.carry(&one.bundle()).unwrap_err();
-        assert!(failure.message.contains("`djdns page choose forked.ct. "), "{failure}");
+        assert!(failure.to_string().contains("`djdns page choose forked.ct. "), "{failure}");
         assert_eq!(home.verify(id, true).unwrap().forked, None);
         // The page can be exported again.
         let (bundle, _) = home.bundle("forked.ct");
@@ -310,7 +310,7 @@ fn two_nodes_with_one_key_fork_and_stop_sealing() {
     let host = here.presence(&page, &key(1), &node);
     for said in [&change, &host] {
         let failure = here.submit(&[said]).unwrap_err();
-        assert!(failure.message.contains("is forked: at height 1"), "{failure}");
+        assert!(failure.to_string().contains("is forked: at height 1"), "{failure}");
     }
     here.node.seal_due();
     assert_eq!((here.page(&page).height, here.page(&page).open_operations), (1, 0));
@@ -377,8 +377,8 @@ fn a_damaged_page_is_named_with_its_fault() {
     for selector in ["carried.ct", &scripted.id().to_string()[..8]] {
         let failure = home.verify(selector, true).unwrap_err();
         assert_eq!(failure.kind, FailureKind::Refused);
-        assert_eq!(failure.message, running.message);
-        assert!(failure.message.contains("is damaged at byte"), "{failure}");
+        assert_eq!(failure.to_string(), running.to_string());
+        assert!(failure.to_string().contains("is damaged at byte"), "{failure}");
     }
     let pages = home.pages();
     let row = pages.iter().find(|page| page.name == name("carried.ct")).unwrap();
@@ -461,7 +461,7 @@ fn a_flipped_bit_in_a_bundle_is_refused() {
         let file = write(&records);
         for home in [&mut held, &mut empty] {
             let failure = home.carry(&file).expect_err(&what);
-            assert!(failure.message.contains("refused: "), "{what}: {failure}");
+            assert!(failure.to_string().contains("refused: "), "{what}: {failure}");
         }
     }
     for (n, bit) in (0..scripted.records().len()).flat_map(|n| (0..8).map(move |bit| (n, bit))) {
@@ -497,7 +497,7 @@ fn a_flipped_bit_in_a_log_is_found_at_start() {
         fs::write(&log, &bytes).unwrap();
         // A running node finds it, and so does the next start.
         let failure = home.verify(scripted.id(), false).unwrap_err();
-        assert!(failure.message.contains("damaged"), "byte {at}: {failure}");
+        assert!(failure.to_string().contains("damaged"), "byte {at}: {failure}");
         home = home.reopened();
         let notices = notices(&mut home);
         let id = scripted.id().to_string();
@@ -534,7 +534,7 @@ fn a_full_check_finds_flips_under_right_checksums() {
         let mut home = reframed(&id, &records);
         home.verify(id, false).unwrap();
         let failure = home.verify(id, true).unwrap_err();
-        assert!(failure.message.contains(expect), "record {n}: {failure}");
+        assert!(failure.to_string().contains(expect), "record {n}: {failure}");
     };
     // A signature is the end of a statement: here of an operation and of a ballot.
     check(7, "statement 5: the signature is wrong");
@@ -552,7 +552,7 @@ fn a_full_check_finds_flips_under_right_checksums() {
     let mut home = reframed(&id, &records);
     for full in [false, true] {
         let failure = home.verify(id, full).unwrap_err();
-        assert!(failure.message.contains("has a wrong signature"), "{failure}");
+        assert!(failure.to_string().contains("has a wrong signature"), "{failure}");
     }
     // Another founding entry gives another state root. The state has the id of a presence, so another
     // presence is missing there. Only the second log has a whole part.

@@ -134,19 +134,19 @@ fn a_refused_petition_stays_refused() {
     assert_eq!(unknown.kind, FailureKind::NotFound);
     ask(&mut home, &asked).unwrap();
     let stranger = refuse(&mut home, &asked, &key(9)).unwrap_err();
-    assert!(stranger.message.contains("is not a participant"), "{stranger}");
+    assert!(stranger.to_string().contains("is not a participant"), "{stranger}");
     let report = refuse(&mut home, &asked, &key(3)).unwrap();
     assert_eq!((report.state, report.reason.as_str()), (PetitionState::Refused, "no"));
     assert_eq!(report.refused_by, Some(key(3).public()));
     let mut home = home.reopened();
     assert_eq!(status(&mut home, &asked).state, PetitionState::Refused);
     let again = refuse(&mut home, &asked, &key(1)).unwrap_err();
-    assert_eq!(again.message, "the request is already refused");
+    assert_eq!(again.to_string(), "the request is already refused");
     let known = ask(&mut home, &asked).unwrap_err();
-    assert!(known.message.contains("already known, and refused"), "{known}");
+    assert!(known.to_string().contains("already known, and refused"), "{known}");
     let change = home.change(PAGE, &key(1), "friend", &["600 A 192.0.2.20"]);
     let late = take_up(&mut home, &asked, &[&change]).unwrap_err();
-    assert_eq!(late.message, "the request is already refused");
+    assert_eq!(late.to_string(), "the request is already refused");
     assert!(
         home.call(calls::FindProposal { page: PAGE.to_owned(), prefix: change.id().to_string() })
             .is_err()
@@ -162,7 +162,7 @@ fn only_a_matching_operation_adopts_a_petition() {
     let same = home.change(PAGE, &key(1), "friend", &["600 A 192.0.2.20"]);
     let check = |home: &mut Home, said: &[&Statement], expect: &str| {
         let failure = take_up(home, &asked, said).unwrap_err();
-        assert!(failure.message.contains(expect), "{failure}");
+        assert!(failure.to_string().contains(expect), "{failure}");
         assert_eq!(status(home, &asked).state, PetitionState::Waiting);
         assert_eq!(home.page(PAGE).open_operations, 0);
     };
@@ -322,7 +322,7 @@ fn invalid_petitions_are_refused() {
     let mut check = |asked: &Petition, kind: FailureKind, expect: &str| {
         let failure = ask(&mut home, asked).unwrap_err();
         assert_eq!(failure.kind, kind);
-        assert!(failure.message.contains(expect), "{failure}");
+        assert!(failure.to_string().contains(expect), "{failure}");
     };
     let refused = FailureKind::Refused;
     let fifth = petition(&page, &key(9), "friend4", &["600 A 192.0.2.20"]);
@@ -343,7 +343,7 @@ fn a_petition_is_no_part_of_the_page() {
     refuse(&mut home, &asked, &key(1)).unwrap();
     assert_eq!(home.bundle(PAGE).0, before);
     let failure = home.failure(calls::SubmitStatements { statements: vec![rdata(asked.bytes())] });
-    assert!(failure.message.contains("kind 9 is not a statement"), "{failure}");
+    assert!(failure.to_string().contains("kind 9 is not a statement"), "{failure}");
     let (_, raw) = found(PAGE, ZONE, "another salt");
     assert!(home.admit(raw, vec![rdata(asked.bytes())]).is_err());
 }

@@ -48,7 +48,7 @@ fn a_forgotten_page_is_not_signed_again_at_a_height() {
     let trusted = calls::TrustPage { name: name("own.ct"), page: page.id() };
     home.call(trusted).unwrap();
     let change = home.change("own.ct", &key(1), "brick", &["60 A 192.0.2.77"]);
-    let refusal = home.submit(&[&change]).unwrap_err().message;
+    let refusal = home.submit(&[&change]).unwrap_err().to_string();
     assert!(refusal.contains("at height 1 already"), "{refusal}");
     let carried = home.carry(&newer).unwrap();
     assert_eq!((carried.outcome, carried.page.height), (ImportOutcome::Newer, 1));
@@ -124,7 +124,7 @@ fn a_seal_from_the_future_is_refused() {
         let failure = home.carry(&scripted.bundle()).unwrap_err();
         assert_eq!(failure.kind, FailureKind::Refused);
         assert!(
-            failure.message.contains("Set the clock, or import the bundle again"),
+            failure.to_string().contains("Set the clock, or import the bundle again"),
             "{failure:?}"
         );
     }

@@ -37,7 +37,7 @@ pub(super) fn import(to: &Home, from: &Home, id: &Id, is_whole: bool) -> Result<
             log.take(record.kind, record.bytes).unwrap();
         }
     }
-    import_bundle(&to.node, log, &mut |_, _, _| {}).map(drop).map_err(|failure| failure.message)
+    import_bundle(&to.node, log, &mut |_, _, _| {}).map(drop).map_err(|failure| failure.to_string())
 }
 
 fn seal_names(home: &Home, id: &Id, count: u8) {

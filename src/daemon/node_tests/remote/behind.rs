@@ -40,7 +40,7 @@ fn a_restored_sole_sealer_waits() {
         a.node.note_fetched_by(&id, &newcomer);
         let a = a.again();
         in_step(&a, &id, &newcomer);
-        assert!(a.node.submit(&said).unwrap_err().message.contains("djdns page confirm"));
+        assert!(a.node.submit(&said).unwrap_err().to_string().contains("djdns page confirm"));
         a.node.admit(&id, &b.node.key(), bytes(&said));
         a.clock.fetch_add(3600, Ordering::Relaxed);
         a.node.run_due_seals();
@@ -75,12 +75,12 @@ fn a_short_log_waits_for_the_missing_seals() {
     let lost = a.sealed(&id);
     a.disk.set_bytes(&log, &short);
     let a = a.again();
-    let is_behind = || a.node.behind_message(&a.node.lock_state(), &b.page(&id)).is_some();
+    let is_behind = || a.node.behind_refusal(&a.node.lock_state(), &b.page(&id)).is_some();
     assert!(a.node.confirm_not_behind(&a.page(&id)).is_err());
     in_step(&a, &id, &b.node.key());
     assert!(is_behind(), "the peer lacks the seal too");
     let said = b.pass(&id, 8, &[1]);
-    assert!(a.node.submit(&said).unwrap_err().message.contains("at height 2 already"));
+    assert!(a.node.submit(&said).unwrap_err().to_string().contains("at height 2 already"));
     a.node.follow(&id, &b.node.key(), vec![lost]).unwrap();
     in_step(&a, &id, &b.node.key());
     a.pass(&id, 9, &[1]);
@@ -100,10 +100,10 @@ fn a_log_that_is_cut_after_a_restore_is_noticed() {
     let a = restored(&a);
     a.node.follow(&id, &b.node.key(), vec![lost]).unwrap();
     in_step(&a, &id, &b.node.key());
-    assert_eq!(a.node.behind_message(&a.node.lock_state(), &b.page(&id)), None);
+    assert_eq!(a.node.behind_refusal(&a.node.lock_state(), &b.page(&id)), None);
 
     a.disk.set_bytes(&log, &short);
     let a = a.again();
     let said = b.pass(&id, 8, &[1]);
-    assert!(a.node.submit(&said).unwrap_err().message.contains("at height 2 already"));
+    assert!(a.node.submit(&said).unwrap_err().to_string().contains("at height 2 already"));
 }

@@ -78,7 +78,7 @@ fn a_download_is_forgotten_by_its_trusted_name() {
     let name = Name::parse("club.ct").unwrap();
     let assert_reported = |forgotten: &str| {
         let failure = forget_page(Api::offline(&node), &"club.ct".to_owned(), false).unwrap_err();
-        assert!(failure.message.contains(forgotten), "{failure}");
+        assert!(failure.to_string().contains(forgotten), "{failure}");
     };
     assert_reported("there is no page `club.ct`");
     node.set_anchor(&name, Some(id)).unwrap();

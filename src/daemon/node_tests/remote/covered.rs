@@ -38,7 +38,7 @@ fn network(followers: u8) -> (TestNetwork, Id) {
 fn import(home: &Home, log: PageLog) -> Result<(), String> {
     import_and_report(Api::offline(&home.node), log, &mut |_, _, _| {})
         .map(drop)
-        .map_err(|failure| failure.message)
+        .map_err(|failure| failure.to_string())
 }
 
 fn operation(page: &Governance, slot: u32, change: Change) -> Statement {

@@ -78,7 +78,7 @@ impl Club {
 
     fn import(&mut self, n: usize, file: &[u8]) -> Result<IncrementReport, String> {
         self.restart(n);
-        visit::import_increment(&self.homes[n].node, file).map_err(|failure| failure.message)
+        visit::import_increment(&self.homes[n].node, file).map_err(|failure| failure.to_string())
     }
 
     /// Carries one file along the named route, a day for each visit, until no present machine needs it. Returns the visits.

@@ -283,7 +283,7 @@ fn a_page_waits_for_the_chosen_seal_and_no_other() {
     let page_log = || other.node.read_whole(&id).unwrap();
     let failure =
         import_and_report(Api::offline(&home.node), page_log(), &mut |_, _, _| {}).unwrap_err();
-    assert!(failure.message.contains("but you chose"), "{failure}");
+    assert!(failure.to_string().contains("but you chose"), "{failure}");
     let refused = Replica::adopt(&*home.node, snapshot(other, &id)).unwrap_err();
     assert_matches!(&refused, HistoryRefusal::NotNow(why) if why.contains("you chose"));
     assert_eq!(home.page(&id).page().height(), 2);
@@ -360,7 +360,7 @@ fn a_bundle_of_another_history_is_refused() {
     let page_log = jumped.node.read_whole(&id).unwrap();
     let failure =
         import_and_report(Api::offline(&clean.node), page_log, &mut |_, _, _| {}).unwrap_err();
-    assert!(failure.message.contains("contains another history of club.ct."), "{failure}");
+    assert!(failure.to_string().contains("contains another history of club.ct,"), "{failure}");
 }
 
 /// Statements that count below the removed seals are kept.
@@ -385,7 +385,7 @@ fn an_impossible_choice_is_explained() {
     let check = |digits: &str, expect: &str| {
         let failure =
             resolve_fork_and_report(Api::offline(&home.node), &id.to_string(), digits).unwrap_err();
-        assert!(failure.message.contains(expect), "{digits}: {failure}");
+        assert!(failure.to_string().contains(expect), "{digits}: {failure}");
     };
     check("000000", "one of these");
     check("000000", &theirs.short().to_string());
@@ -394,7 +394,7 @@ fn an_impossible_choice_is_explained() {
     let fresh = self::home(40, &clock);
     fresh.hold(&raw);
     let failure = decide(&fresh, &other, &ours).unwrap_err();
-    assert!(failure.message.contains("is not forked"), "{failure}");
+    assert!(failure.to_string().contains("is not forked"), "{failure}");
     // The same decision is written only once.
     decide(home, &id, &ours).unwrap();
     let bytes = home.node.store.bytes(&id);
@@ -446,7 +446,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
         let failure =
             import_and_report(Api::offline(&home.node), page_log(left), &mut |_, _, _| {})
                 .unwrap_err();
-        assert!(failure.message.contains("but you chose"), "{failure}");
+        assert!(failure.to_string().contains("but you chose"), "{failure}");
     }
     let again = home.again();
     import_and_report(Api::offline(&home.node), page_log(right), &mut |_, _, _| {}).unwrap();
@@ -465,7 +465,7 @@ fn seals_of_a_skipped_height_can_be_chosen() {
     let home = jumped(61, false);
     let bytes = home.node.store.bytes(&id);
     let failure = decide(&home, &id, &theirs).unwrap_err();
-    assert!(failure.message.contains("`djdns page forget club.ct.`"), "{failure}");
+    assert!(failure.to_string().contains("`djdns page forget club.ct.`"), "{failure}");
     assert_eq!((home.node.store.bytes(&id), home.node.forked_at(&id)), (bytes, Some(3)));
     decide(&home, &id, &ours).unwrap();
     assert_eq!(home.again().node.forked_at(&id), None);

@@ -34,7 +34,7 @@ fn pages_share_the_memory_limit() {
         let quiet = &mut |_: &str, _: u64, _: u64| {};
         let imported = limited.node.admit_page(page_log(raw), quiet).map(drop);
         let founded = limited.node.found_page(page_log(raw), quiet).map(drop);
-        for message in [imported, founded].map(|refused| refused.unwrap_err().message) {
+        for message in [imported, founded].map(|refused| refused.unwrap_err().to_string()) {
             assert!(message.contains(TOO_LARGE_MESSAGE) && message.ends_with(remedy), "{message}");
         }
     };
@@ -102,7 +102,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
     let (said, verdicts) = refused.unwrap();
     let is_refusal = |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE_MESSAGE));
     assert!(verdicts.iter().all(is_refusal), "{verdicts:?}");
-    assert!(narrow.node.submit(&said).unwrap_err().message.contains(TOO_LARGE_MESSAGE));
+    assert!(narrow.node.submit(&said).unwrap_err().to_string().contains(TOO_LARGE_MESSAGE));
     assert!(notices(&narrow).contains("club.ct. is almost too large"), "{}", notices(&narrow));
 
     wide.host(&id);

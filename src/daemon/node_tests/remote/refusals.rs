@@ -67,7 +67,7 @@ fn replace_log(home: &Home, id: &Id, genesis: Vec<u8>) {
 fn check_verify_fails(home: &Home, id: &Id, cause: &str) {
     for full in [false, true] {
         let failure = verify_page(&home.node, &home.page(id), full, &mut |_, _, _| {}).unwrap_err();
-        assert!(failure.message.contains(cause), "{}", failure.message);
+        assert!(failure.to_string().contains(cause), "{failure}");
     }
 }
 

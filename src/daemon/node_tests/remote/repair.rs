@@ -28,7 +28,7 @@ fn presence(id: &Id, who: u8, sequence: u64, node: &Home) -> Statement {
 fn check_sound(home: &Home, id: &Id) {
     for home in [home, &home.again()] {
         let verified = verify_page(&home.node, &home.page(id), true, &mut |_, _, _| {});
-        verified.map_err(|failure| failure.message).unwrap();
+        verified.map_err(|failure| failure.to_string()).unwrap();
         assert_eq!(home.node.statements_missing_for_repair(id), []);
     }
 }
@@ -107,9 +107,9 @@ fn a_missing_statement_is_fetched_from_a_peer() {
         let view = a.node.view().load();
         assert_eq!(view.trouble(&id), Some(Trouble::Damaged));
         assert!(view.page(&id).is_some_and(|page| !page.meta().fresh && page.meta().serial == 2));
-        assert!(a.node.repair_message(&id).unwrap().contains("up to height 5"));
+        assert!(a.node.repair_refusal(&id).unwrap().to_string().contains("up to height 5"));
         let refused = a.node.submit(&[presence(&id, 5, BEGIN, a)]).unwrap_err();
-        assert!(refused.message.contains("is being repaired"), "{}", refused.message);
+        assert!(refused.to_string().contains("is being repaired"), "{refused}");
         a.clock.fetch_add(7 * 3600, Ordering::Relaxed);
         a.node.seal_due();
         assert_eq!(a.page(&id).page().height(), 2);
@@ -123,7 +123,7 @@ fn a_missing_statement_is_fetched_from_a_peer() {
     let network = synced(a.again(), b);
     network.check_equal(0, 1, &id);
     let a = &network.members[0].home;
-    assert_eq!((a.page(&id).page().head(), a.node.repair_message(&id)), (head, None));
+    assert_eq!((a.page(&id).page().head(), a.node.repair_refusal(&id)), (head, None));
     assert_eq!(
         a.page(&id).proposal(&open[0].id()).map(|proposal| proposal.cast().count()),
         Some(1)
@@ -156,7 +156,7 @@ fn a_snapshot_repairs_what_no_peer_has() {
 fn a_log_without_a_ballot_keeps_its_newest_state() {
     let (a, b, id, listed) = pair();
     let b = restarted_without(&b, &id, &listed[1].id());
-    assert_eq!((b.page(&id).page().height(), b.node.repair_message(&id)), (4, None));
+    assert_eq!((b.page(&id).page().height(), b.node.repair_refusal(&id)), (4, None));
     assert!(verify_page(&b.node, &b.page(&id), true, &mut |_, _, _| {}).is_err());
     check_sound(&synced(a, b).members[1].home, &id);
 }
@@ -225,8 +225,8 @@ fn a_lost_proposal_is_awaited_from_a_peer() {
     let b = Home::on(disk, 12, &b.clock).again();
     assert!(
         b.node
-            .repair_message(&id)
-            .is_some_and(|message| message.contains("supplies what was lost"))
+            .repair_refusal(&id)
+            .is_some_and(|refusal| refusal.to_string().contains("supplies what was lost"))
     );
     let network = synced(a, b);
     network.check_equal(0, 1, &id);

@@ -32,7 +32,7 @@ pub(super) fn fetch_attachment(
     deadline: Option<Timestamp>,
     is_wanted: &dyn Fn() -> bool,
 ) -> Result<(), DownloadError> {
-    let store = node.content().map_err(|failure| DownloadError::Stalled(failure.message))?;
+    let store = node.content().map_err(|failure| DownloadError::Stalled(failure.to_string()))?;
     if store.get(&content.content).is_some() {
         return Ok(());
     }

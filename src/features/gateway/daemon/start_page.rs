@@ -125,7 +125,7 @@ fn collect_page_data(
         };
         let waiting = votes::collect_pending_votes(Api::new(node, &passes.daemon), &bearer);
         if let Err(failure) = &waiting {
-            tracing::warn!(failure = %failure.message, "the start page lacks the waiting votes");
+            tracing::warn!(%failure, "the start page lacks the waiting votes");
         }
         MemberSection {
             key: bearer.key,

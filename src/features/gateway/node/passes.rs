@@ -39,7 +39,7 @@ pub(crate) fn admit_passes(
     if register.record_use(&bearer, now)?
         && let Err(failure) = node.save_restrictive_change(PASSES, &register.encode())
     {
-        tracing::warn!(failure = %failure.message, "a member has used a new pass");
+        tracing::warn!(%failure, "a member has used a new pass");
     }
     Ok(bearer)
 }

@@ -46,7 +46,7 @@ impl UpdateQueue {
             && !are_secrets_lost(node)
         {
             node.add_problem(Problem::new(ProblemKind::UpdateSecretsUnreadable {
-                cause: failure.message,
+                cause: failure.to_string(),
             }));
         }
         let left_out = node.restored_machine_setup().unwrap_or_default().left_out;
