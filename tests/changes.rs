@@ -28,6 +28,7 @@ mod changes {
     mod old_votes;
     mod questions;
     mod random_stories;
+    mod reasons;
     mod references;
     mod removals;
     mod requests;

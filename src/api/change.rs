@@ -13,6 +13,7 @@ use djdns_governance::{
     operation,
     operation::{RosterChange, SetLink},
     presence::Presence,
+    reason::Reason,
 };
 use djdns_page::{
     change::ChangeKind,
@@ -148,7 +149,7 @@ pub struct RequestObjection {
     pub name: Option<Owner>,
     /// The requester herself in a withdrawal.
     pub refused_by: RawKey,
-    pub reason: String,
+    pub reason: Reason,
 }
 
 /// Who asked for a change, and why.
@@ -157,6 +158,7 @@ pub struct RequestOrigin {
     pub requester: RawKey,
     pub names: Vec<Owner>,
     pub words: String,
+    pub is_zone_file: bool,
     /// `None` if the names have no owner.
     pub from_owner: Option<bool>,
     /// The voter whose word this is. `None` if this node holds the signed request, and the operations fit it.

@@ -56,6 +56,8 @@ impl Petition {
                 removed,
             }),
             parts: vec![RequestPart::new(Id::from_bytes([id; 32]), owner.clone())],
+            is_zone_file: false,
+            is_withdrawn_for_later: false,
             is_whole: true,
             standing: None,
             related: Vec::new(),

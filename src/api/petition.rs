@@ -7,7 +7,7 @@ pub mod mark;
 use std::{net::IpAddr, time::Duration};
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_governance::{corrections::REPLACED_REASON, owners::AuthorRelation};
+use djdns_governance::owners::AuthorRelation;
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::{Name, Owner},
@@ -78,6 +78,12 @@ pub struct Petition {
     /// The petitions of the request that are here, the first too. `owner` and `purpose` are the first's, and `lines` has all.
     #[doc(hidden)]
     pub parts: Vec<RequestPart>,
+    /// Whether it brings the page in line with a zone file.
+    #[doc(hidden)]
+    pub is_zone_file: bool,
+    /// Whether its withdrawal is marked as making way for a later change. See [`Petition::is_replaced`].
+    #[doc(hidden)]
+    pub is_withdrawn_for_later: bool,
     /// Whether all parts are here and fit together.
     #[doc(hidden)]
     pub is_whole: bool,
@@ -238,7 +244,7 @@ impl Petition {
     #[doc(hidden)]
     pub fn is_replaced(&self) -> bool {
         self.is_withdrawn()
-            && self.reason == REPLACED_REASON
+            && self.is_withdrawn_for_later
             && !self.parts.iter().any(RequestPart::is_granted)
             && !self.proposal_state.is_some_and(ProposalState::is_accepted)
     }

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_governance::{Fault, ballot::Choice, history::Outcome, operation::Track};
+use djdns_governance::{Fault, ballot::Choice, history::Outcome, operation::Track, reason::Reason};
 use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
@@ -52,6 +52,9 @@ pub struct Proposal {
     pub expires_in: Option<Duration>,
     /// The votes so far.
     pub votes: Vec<Vote>,
+    /// The reason of each of `votes`, with its words and marks apart.
+    #[doc(hidden)]
+    pub vote_reasons: Vec<Reason>,
     /// Some of the proposals that cannot become final together with this one.
     #[serde(skip)]
     pub conflicts: Vec<Id>,

@@ -5,17 +5,6 @@ use serde::{Deserialize, Serialize};
 
 use super::change::ChangeDetails;
 
-/// The reason in the ballot with which `undo` reverts a change. Logs have these bytes since 0.4, so they must not change.
-pub const UNDO_BALLOT_REASON: &str = "This undoes my earlier proposal";
-
-/// The reason in the ballot with which `undo` takes a proposal back, unless the user gives one.
-pub const WITHDRAWAL_REASON: &str = "I take this proposal back";
-
-/// A voter's own words in a reason. The marks of `undo` are the program's words.
-pub fn strip_undo_mark(reason: &str) -> &str {
-    if [UNDO_BALLOT_REASON, WITHDRAWAL_REASON].contains(&reason) { "" } else { reason }
-}
-
 /// A proposal or batch, and the step that undoes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct UndoCandidate {

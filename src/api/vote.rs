@@ -1,9 +1,7 @@
 //! The data of a vote. One call prepares the ballot, and a second call casts it.
 
-use std::collections::BTreeMap;
-
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::owners::direct::OwnerRecordChange;
+use djdns_governance::{owners::direct::OwnerRecordChange, reason::ReasonMarks};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -52,7 +50,7 @@ pub struct BallotDraft {
     /// The operations that the voter has dropped from her own batches among the targets.
     pub dropped: Vec<Id>,
     /// The marks in the voter's present approvals, each with the covered operations that have it.
-    pub marks: BTreeMap<String, Vec<Id>>,
+    pub marks: Vec<(ReasonMarks, Vec<Id>)>,
     pub draft: Draft,
 }
 

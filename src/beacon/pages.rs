@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use djdns_base::key::PublicKey;
-use djdns_governance::{Governance, host_addresses::HOST_ENTRY_PREFIX, statement::Statement};
+use djdns_governance::{Governance, statement::Statement};
 use djdns_page::{
     entry::RecordSets,
     name::{Name, Owner},
@@ -163,13 +163,8 @@ pub fn find_web_addresses(page: &Governance) -> Vec<WebAddress> {
 pub fn find_host_names(page: &Governance) -> Vec<(PublicKey, Name, u16)> {
     let host_name = |statement: &Statement| {
         let presence = statement.as_presence()?;
-        let (name, port) = presence
-            .beacons
-            .iter()
-            .find_map(|entry| entry.strip_prefix(HOST_ENTRY_PREFIX))?
-            .rsplit_once(':')?;
-        let port =
-            port.parse().ok().filter(|port| *port == 443 || *port >= INTRODUCTION_PORT_MIN)?;
+        let (name, port) =
+            presence.host().filter(|(_, port)| *port == 443 || *port >= INTRODUCTION_PORT_MIN)?;
         Some((presence.node()?, Name::parse(name).ok()?, port))
     };
     page.presences()

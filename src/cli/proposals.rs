@@ -29,7 +29,6 @@ use djdns_base::{
 use djdns_client::{
     Batch, Proposal, ProposalList, ProposalState, Result, review::ReviewsById, signing::KeyNames,
 };
-use djdns_governance::petition::citation::RequestCitation;
 use djdns_os::clock;
 use djdns_page::{change::ChangeKind, name::Owner};
 use schemars::JsonSchema;
@@ -321,13 +320,10 @@ fn render_operation_details(
     for line in sentences::filter_diff_lines(operation.id, &operation.lines, review) {
         out += &format!("    {}\n", render_diff_line(&line, style));
     }
-    for ballot in &operation.votes {
-        let reason = match review
-            .map_or(&*ballot.reason, |_| RequestCitation::strip_from_reason(&ballot.reason))
-        {
-            "" => String::new(),
-            reason => format!(": {reason}"),
-        };
+    for (ballot, reason) in operation.votes.iter().zip(&operation.vote_reasons) {
+        // A review names the request already.
+        let reason = if review.is_some() { reason.shown() } else { reason.shown_with_citation() };
+        let reason = if reason.is_empty() { reason } else { format!(": {reason}") };
         let voter = known.display_name(&ballot.voter);
         let lent = match ballot.lent.0 {
             0 => String::new(),
@@ -567,6 +563,7 @@ pub(crate) mod tests {
             approvers: 1,
             approvers_needed: 2,
             votes_needed: Some(1),
+            vote_reasons: vec![djdns_governance::reason::Reason::new(&reason)],
             votes: vec![Vote {
                 voter: alice,
                 choice: Choice::Approve,

@@ -27,8 +27,10 @@ use djdns_governance::{
     limits::PETITION_AHEAD_MAX,
     owners::owner_record_name,
     petition::{
-        Petition as SignedPetition, Refusal, RefusalBody, request, request::RequestedEntry,
+        Petition as SignedPetition, Refusal, RefusalBody, message::RequestMessage, request,
+        request::RequestedEntry,
     },
+    reason::Reason,
 };
 use djdns_os::clock;
 use djdns_page::{
@@ -43,7 +45,7 @@ use super::{
         entry::EntryRecordSets,
         plan::{EditPlan, RequestEdit, side_effects},
     },
-    signing,
+    sign_options, signing,
 };
 
 /// Options of [`Client::request`].
@@ -161,7 +163,7 @@ impl Client {
         &mut self,
         draft: &RequestDraft,
         key: &SecretKey,
-        message: &str,
+        message: &RequestMessage,
         wanted: &[RequestedEntry],
     ) -> Result<Petition> {
         let petitions = self.sign_request(draft, key, message, wanted)?;
@@ -173,7 +175,7 @@ impl Client {
         &mut self,
         draft: &RequestDraft,
         key: &SecretKey,
-        message: &str,
+        message: &RequestMessage,
         wanted: &[RequestedEntry],
     ) -> Result<Vec<SignedPetition>> {
         let links = wanted
@@ -267,7 +269,7 @@ impl Client {
             let refusing = RefusalBody {
                 participant: key.public().raw(),
                 petition: part.id,
-                words: reason.to_owned(),
+                words: signing::write_reason(&Reason::new(reason))?,
             };
             let refusal = Refusal::sign(&report.page_id, &refusing, key).map_err(|refusal| {
                 ClientError::refused(format!("the request cannot be refused: {refusal}"))
@@ -339,7 +341,7 @@ pub(super) fn check_reason(reason: &str) -> Result<()> {
         true => Err(ClientError::invalid(
             "the reason is empty. Give a reason for the request's author to read",
         )),
-        false => Ok(()),
+        false => sign_options::check_words(reason),
     }
 }
 

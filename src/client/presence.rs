@@ -27,7 +27,6 @@ use djdns_governance::{
     limits::PERSON_NAME_CHARS_MAX,
     machines::{MachineLane, MachineList},
     presence::{Presence, is_name},
-    speakers::OLD_NODE_LOST,
     statement::{Body, Statement},
 };
 use djdns_os::clock;
@@ -288,7 +287,7 @@ impl Client {
             if let (Some(_), Some(now)) = (draft.sealed_node, draft.unsealed_node) {
                 return Err(already_voted_error(draft, &now));
             }
-            presence.beacons.retain(|entry| entry != OLD_NODE_LOST);
+            presence.set_old_node_lost(false);
             presence.set_addresses(&[]);
             if let Some(node) = presence.node.pop().filter(|node| draft.node == Some(*node)) {
                 remove_machine(presence, &node);
@@ -489,7 +488,7 @@ pub(super) fn assign_sealing_node(
         // It votes in place of a lost node already, and has to continue until it is sealed.
         return Ok(());
     }
-    presence.beacons.retain(|beacon| beacon != OLD_NODE_LOST);
+    presence.set_old_node_lost(false);
     if is_old_lost {
         let old = [draft.sealed_node, draft.unsealed_node];
         if old.into_iter().flatten().all(|old| old == node) {
@@ -498,7 +497,7 @@ pub(super) fn assign_sealing_node(
                 draft.name
             )));
         }
-        presence.beacons.push(OLD_NODE_LOST.to_owned());
+        presence.set_old_node_lost(true);
         return Ok(());
     }
     match draft.unsealed_node.filter(|old| *old != node) {
@@ -647,7 +646,7 @@ fn sign_next_presence(
     }
     // The replacement is sealed. If the entry stayed, this node would vote beside a node that another machine names (S2).
     if draft.unsealed_node.is_none() && before.node.first() == draft.sealed_node.as_ref() {
-        before.beacons.retain(|entry| entry != OLD_NODE_LOST);
+        before.set_old_node_lost(false);
     }
     let in_lane = |presence: &Presence, least: u64| {
         draft.node.map_or(least, |own| {
@@ -755,12 +754,12 @@ mod tests {
     #[test]
     fn a_second_node_waits_for_the_next_seal() {
         let key = |n: u8| SecretKey::from_seed(&[n; 32]).public().raw();
-        let lost = vec![OLD_NODE_LOST.to_owned()];
         let check =
             |sealed: Option<u8>, unsealed: Option<u8>, node, is_lost, expect: Option<bool>| {
                 let [sealed_node, unsealed_node] = [sealed, unsealed].map(|node| node.map(key));
                 let draft = Draft { sealed_node, unsealed_node, ..signing::tests::draft(1) };
-                let mut presence = Presence { beacons: lost.clone(), ..Presence::new(key(1), 1) };
+                let mut presence = Presence::new(key(1), 1);
+                presence.set_old_node_lost(true);
                 let named = assign_sealing_node(&draft, &mut presence, key(node), is_lost);
                 assert_eq!(
                     named.is_ok(),
@@ -769,7 +768,7 @@ mod tests {
                 );
                 if let Some(is_marked) = expect {
                     assert_eq!(presence.node, [key(node)]);
-                    assert_eq!(presence.beacons == lost, is_marked);
+                    assert_eq!(presence.replaces_lost_node(), is_marked);
                 }
             };
         check(None, None, 2, false, Some(false));

@@ -28,7 +28,10 @@ use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject},
 };
 use djdns_base::{id::Id, key::SecretKey};
-use djdns_governance::operation::{NewParticipant, Power, Replacement, RosterChange};
+use djdns_governance::{
+    operation::{NewParticipant, Power, Replacement, RosterChange},
+    reason::Reason,
+};
 use djdns_page::{
     name::{Name, Owner},
     record::PageLink,
@@ -109,8 +112,8 @@ impl Client {
     /// Proposes to remove the signing participant from a page, and approves that.
     pub fn leave(&mut self, page: &str, options: &SignOptions) -> Result<Proposal> {
         let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
-        let proposer =
-            Proposer::new(self, page, key, Some(options.reason.clone().unwrap_or_default()))?;
+        let reason = Reason::new(options.reason.as_deref().unwrap_or_default());
+        let proposer = Proposer::new(self, page, key, Some(reason))?;
         if self.page_summary(&proposer.page)?.participants == 1 {
             return Err(
                 ActionError::OnlyParticipant { name: proposer.name, page: proposer.page }.into()

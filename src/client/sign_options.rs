@@ -1,15 +1,16 @@
 //! The arguments that actions with a signature share.
 
 use djdns_base::key::PublicKey;
+use djdns_governance::{reason::Reason, words};
 
-use super::{Client, Result, signing};
+use super::{Client, ClientError, Result, signing};
 
 /// The key that signs a vote, and the reason for the vote.
 #[derive(Clone, Debug, Default)]
 pub struct SignOptions {
     /// The signing key: its name, its `did:key`, or `demo:alice`. Default: the user's only key that is a participant.
     pub key: Option<String>,
-    /// A reason that the other participants can read.
+    /// A reason of up to 700 bytes, which the other participants can read.
     pub reason: Option<String>,
 }
 
@@ -32,7 +33,7 @@ impl SignOptions {
 pub struct ProposeOptions {
     /// The signing key: its name, its `did:key`, or `demo:alice`. Default: the user's only key that is a participant.
     pub key: Option<String>,
-    /// A reason for the proposer's vote, which the other participants can read.
+    /// A reason of up to 700 bytes for the proposer's vote, which the other participants can read.
     pub reason: Option<String>,
     /// Proposes without voting.
     pub no_vote: bool,
@@ -57,9 +58,14 @@ impl ProposeOptions {
     }
 
     /// The reason of the proposer's approval; `None` if the proposer does not vote.
-    pub(crate) fn approval_reason(&self) -> Option<String> {
-        (!self.no_vote).then(|| self.reason.clone().unwrap_or_default())
+    pub(crate) fn approval_reason(&self) -> Option<Reason> {
+        (!self.no_vote).then(|| Reason::new(self.reason.as_deref().unwrap_or_default()))
     }
+}
+
+/// Refuses a reason or a message that leaves no room for its marks. Call it before anything is signed.
+pub(crate) fn check_words(typed: &str) -> Result<()> {
+    words::check_length(typed).map_err(ClientError::refused)
 }
 
 /// Identifies a participant or a node. Convert a [`PublicKey`] or a string with `into`.

@@ -34,6 +34,7 @@ use djdns_governance::{
     operation::{Change, Operation},
     petition::citation::RequestCitation,
     presence::is_name,
+    reason::Reason,
     statement::{Body, Statement},
 };
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
@@ -475,11 +476,11 @@ pub(crate) fn sign_ballots(
     key: &SecretKey,
     mut targets: Vec<Id>,
     choice: Choice,
-    reason: &str,
+    reason: &Reason,
 ) -> Result<Vec<Statement>> {
     targets.sort_compact();
     targets.dedup();
-    let parts = targets.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), reason.to_owned()));
+    let parts = targets.chunks(BALLOT_ROWS_MAX).map(|part| (part.to_vec(), reason.clone()));
     sign_ballot_sequence(draft, key, choice, parts)
 }
 
@@ -491,12 +492,12 @@ pub(crate) fn sign_citing_ballots(
     draft: &Draft,
     key: &SecretKey,
     requests: &[(RequestCitation, Vec<Id>)],
-    reason: &str,
+    reason: &Reason,
 ) -> Result<Vec<Statement>> {
     let parts = requests.iter().flat_map(|(citation, operations)| {
         operations
             .chunks(BALLOT_ROWS_MAX)
-            .map(|part| (part.to_vec(), citation.format_ballot_reason(reason)))
+            .map(|part| (part.to_vec(), reason.clone().with_citation(citation.clone())))
     });
     sign_ballot_sequence(draft, key, Choice::Approve, parts)
 }
@@ -506,7 +507,7 @@ pub(super) fn sign_ballot_sequence(
     draft: &Draft,
     key: &SecretKey,
     choice: Choice,
-    parts: impl Iterator<Item = (Vec<Id>, String)>,
+    parts: impl Iterator<Item = (Vec<Id>, Reason)>,
 ) -> Result<Vec<Statement>> {
     // Each machine of a key has its own sequences, so two machines never sign the same sequence (G11).
     let (first, step) = match (&draft.presence, &draft.node) {
@@ -517,18 +518,23 @@ pub(super) fn sign_ballot_sequence(
         _ => (draft.sequence, 1),
     };
 
-    let ballot = |(n, (mut targets, reason)): (usize, (Vec<Id>, String))| {
+    let ballot = |(n, (mut targets, reason)): (usize, (Vec<Id>, Reason))| {
         targets.sort_compact();
         targets.dedup();
         let ballot = Ballot {
             voter: key.public().raw(),
             sequence: first.saturating_add(n as u64 * step),
             rows: targets.iter().map(|target| (*target, choice)).collect(),
-            reason,
+            reason: write_reason(&reason)?,
         };
         sign_statement(&draft.page, Body::Ballot(ballot), key)
     };
     parts.enumerate().map(ballot).collect()
+}
+
+/// The text of a ballot or a refusal.
+pub(crate) fn write_reason(reason: &Reason) -> Result<String> {
+    reason.write().map_err(ClientError::refused)
 }
 
 fn sign_statement(page: &Id, body: Body, key: &SecretKey) -> Result<Statement> {
@@ -641,7 +647,8 @@ pub(crate) mod tests {
         let check = |targets: usize, expect: &[(u64, usize)]| {
             let ids = (0..targets).map(|n| Id::hash(&[&n.to_be_bytes()])).rev().collect();
             let key = SecretKey::from_seed(&[1; 32]);
-            let ballots = sign_ballots(&draft(7), &key, ids, Choice::Approve, "").unwrap();
+            let ballots =
+                sign_ballots(&draft(7), &key, ids, Choice::Approve, &Reason::default()).unwrap();
             let shapes: Vec<(u64, usize)> = ballots
                 .iter()
                 .map(|ballot| ballot.as_ballot().unwrap())
@@ -710,7 +717,9 @@ pub(crate) mod tests {
     fn the_same_operation_twice_is_one_row() {
         let id = Id::hash(&[b"operation"]);
         let key = SecretKey::from_seed(&[1; 32]);
-        let ballots = sign_ballots(&draft(1), &key, vec![id, id], Choice::Reject, "no").unwrap();
+        let ballots =
+            sign_ballots(&draft(1), &key, vec![id, id], Choice::Reject, &Reason::new("no"))
+                .unwrap();
         assert_eq!(ballots[0].as_ballot().unwrap().rows, [(id, Choice::Reject)]);
     }
 }

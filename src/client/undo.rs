@@ -5,18 +5,20 @@ use djdns_api::{
     review::VoteSummary,
     text::{sentence::ReaderContext, undo::NO_PROPOSAL_MESSAGE},
     timeline::ProposalPlace,
-    undo::{UNDO_BALLOT_REASON, UndoCandidate, UndoStep, WITHDRAWAL_REASON},
+    undo::{UndoCandidate, UndoStep},
 };
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     util::plural::format_count,
 };
+use djdns_governance::reason::{Purpose, Reason};
 
 use super::{
-    Choice, Client, ClientError, ProposeOptions, Result, Reverted, SignOptions,
+    Choice, Client, ClientError, ProposeOptions, Result, Reverted,
     propose::revert,
     signing::{self, KeyNames},
+    vote::VoteMode,
 };
 
 /// The result of [`Client::execute_undo`].
@@ -102,18 +104,18 @@ impl Client {
             ),
             UndoStep::Revert { .. } => {
                 // The mark makes the next undo skip the latest proposal, so it must stand on no other revert.
-                let mark = request.proposal.is_none().then_some(UNDO_BALLOT_REASON);
-                let reason = request.reason.or(mark).map(str::to_owned);
+                let purpose = request.proposal.is_none().then_some(Purpose::Undo);
+                let reason = request.reason.map(str::to_owned);
                 let options = ProposeOptions { key, reason, ..ProposeOptions::default() };
-                return self.propose_revert(page, &id, &options);
+                return self.propose_revert(page, &id, &options, purpose);
             }
             UndoStep::Impossible(_) => {
                 return Err(ClientError::refused("the proposal cannot be undone"));
             }
         };
 
-        let reason = Some(request.reason.unwrap_or(WITHDRAWAL_REASON).to_owned());
-        self.vote(page, &[id], choice, &SignOptions { key, reason })?;
+        let reason = request.reason.map_or(Reason::for_purpose(Purpose::Withdrawal), Reason::new);
+        self.vote_with_reason(page, &[id], choice, key.as_deref(), &reason, VoteMode::default())?;
         Ok(UndoOutcome { proposals: Vec::new(), message: message.to_owned() })
     }
 
@@ -122,8 +124,10 @@ impl Client {
         page: &str,
         id: &str,
         options: &ProposeOptions,
+        purpose: Option<Purpose>,
     ) -> Result<UndoOutcome> {
-        let (proposals, left_out) = match revert::revert_silently(self, page, id, options)? {
+        let (proposals, left_out) = match revert::revert_silently(self, page, id, options, purpose)?
+        {
             Reverted::Proposal(proposal) => (vec![proposal.id], 0),
             Reverted::Batch(batch) => (batch.vote_on, batch.left_out),
         };

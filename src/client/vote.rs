@@ -19,9 +19,9 @@ use djdns_base::{
 };
 use djdns_governance::{
     ballot::Choice,
-    corrections::{REPLACED_REASON, append_mark},
     limits::BALLOT_ROWS_MAX,
     owners::direct::OwnerRecordChange,
+    reason::{Purpose, Reason},
     statement::Statement,
 };
 
@@ -30,6 +30,7 @@ use super::{
     SignOptions,
     grants::ends,
     parse, participant,
+    sign_options::check_words,
     signing::{self, KeyNames},
 };
 
@@ -63,7 +64,7 @@ struct VoteSpec<'a> {
     page: &'a str,
     key: &'a SecretKey,
     choice: Choice,
-    reason: &'a str,
+    reason: &'a Reason,
     /// See [`VoteMode::yes`].
     yes: bool,
 }
@@ -72,7 +73,7 @@ struct VoteSpec<'a> {
 struct MarkRestoringBallot {
     operations: Vec<Id>,
     choice: Choice,
-    reason: String,
+    reason: Reason,
 }
 
 /// How [`Client::vote_and_describe`] treats its user.
@@ -114,10 +115,24 @@ impl Client {
         ids: &[impl AsRef<str>],
         choice: Choice,
         options: &SignOptions,
+        mode: VoteMode,
+    ) -> Result<VoteOutcome> {
+        let reason = Reason::new(options.reason.as_deref().unwrap_or_default());
+        self.vote_with_reason(page, ids, choice, options.key.as_deref(), &reason, mode)
+    }
+
+    /// [`Client::vote_and_describe`] with a reason that may have marks.
+    pub(crate) fn vote_with_reason(
+        &mut self,
+        page: &str,
+        ids: &[impl AsRef<str>],
+        choice: Choice,
+        key: Option<&str>,
+        reason: &Reason,
         VoteMode { names, yes }: VoteMode,
     ) -> Result<VoteOutcome> {
-        let key = participant::unlock_participant_key(self, page, options.key.as_deref())?;
-        let reason = options.reason.as_deref().unwrap_or_default();
+        check_words(&reason.words)?;
+        let key = participant::unlock_participant_key(self, page, key)?;
         self.finish_admissions_with_key(&key);
 
         self.vote_by_id_prefixes(&VoteSpec { page, key: &key, choice, reason, yes }, ids, names)
@@ -132,6 +147,8 @@ impl Client {
         reason: &str,
         key: &SecretKey,
     ) -> Result<Tally> {
+        check_words(reason)?;
+        let reason = &Reason::new(reason);
         let vote = VoteSpec { page, key, choice, reason, yes: true };
         Ok(self.vote_by_id_prefixes(&vote, ids, None)?.tally)
     }
@@ -141,7 +158,7 @@ impl Client {
         &mut self,
         page: &str,
         targets: &[Id],
-        reason: &str,
+        reason: &Reason,
         key: &SecretKey,
     ) -> Result<()> {
         // A longer list comes from a program, which has listed all operations.
@@ -226,7 +243,11 @@ impl Client {
                 Err(NotVotableReason::Closed { id, state }) => {
                     let VoteSpec { page, choice, reason, .. } = *vote;
                     return Err(ClientError::refused(standing::closed(
-                        id, state, page, choice, reason,
+                        id,
+                        state,
+                        page,
+                        choice,
+                        &reason.words,
                     )));
                 }
             };
@@ -431,13 +452,13 @@ fn find_marks_to_restore(vote: &VoteSpec<'_>, ballot: &BallotDraft) -> Vec<MarkR
         return vec![MarkRestoringBallot {
             operations,
             choice: Choice::Withdraw,
-            reason: REPLACED_REASON.to_owned(),
+            reason: Reason::for_purpose(Purpose::Replacement),
         }];
     }
 
     let mut markings = Vec::new();
     for (marks, operations) in &ballot.marks {
-        let reason = append_mark(vote.reason, marks);
+        let reason = Reason { words: vote.reason.words.clone(), marks: marks.clone() };
         markings.push(MarkRestoringBallot {
             operations: operations.clone(),
             choice: vote.choice,

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{petition::citation::RequestCitation, *};
+use super::*;
 
 /// A batch, or an operation outside batches.
 pub struct AgendaItem<'p> {
@@ -328,7 +328,7 @@ fn batch_vote_counts_for(page: &Governance, batch: &Statement, operation: &Propo
 /// The ballot by which its author has proposed an operation for a request (G13).
 fn granting_ballot(operation: &Proposal) -> Option<&Statement> {
     let statement = &operation.author_vote()?.ballot;
-    RequestCitation::parse_ballot_reason(&statement.as_ballot()?.reason).map(|_| statement)
+    statement.reason().marks.citation.map(|_| statement)
 }
 
 /// Whether another operation keeps this operation from taking effect.

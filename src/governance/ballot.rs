@@ -5,41 +5,7 @@
 use std::cmp::Reverse;
 
 use djdns_base::{id::Id, key::RawKey};
-use djdns_page::record::RecordType;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
-
-/// Ends the reason of an approval that its voter has cast in place of an equal operation. She is a co-author from then on.
-pub(super) const COAUTHOR_MARK: &str = " (proposed the same)";
-
-/// Follows the reason of an approval by which its voter imports a zone file, before any [`COAUTHOR_MARK`].
-pub(super) const IMPORT_MARK: &str = " (from a zone file)";
-
-/// Follows the reason of an approval of a removal that leaves the member her grants, before any [`COAUTHOR_MARK`].
-pub(super) const KEEP_MARK: &str = " (the grants stay)";
-
-/// Begins the mark of an approval by which its voter adds the first records of some types, as in ` (adds A, AAAA)`. The mark
-/// follows the reason, before any [`COAUTHOR_MARK`].
-pub(super) const ADDITION_MARK_PREFIX: &str = " (adds ";
-
-/// A ballot's reason without the marks of a co-author, of an import, of kept grants and of an addition.
-pub fn strip_reason_marks(reason: &str) -> &str {
-    let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
-    let reason = reason.strip_suffix(IMPORT_MARK).unwrap_or(reason);
-    let reason = reason.strip_suffix(KEEP_MARK).unwrap_or(reason);
-    split_addition_mark(reason).map_or(reason, |(own, _)| own)
-}
-
-/// The reason before the mark of an addition, and the types in the mark.
-pub(super) fn split_addition_mark(reason: &str) -> Option<(&str, Vec<RecordType>)> {
-    let (own, list) = reason.strip_suffix(')')?.rsplit_once(ADDITION_MARK_PREFIX)?;
-
-    let mut types = Vec::new();
-    for word in list.split(", ") {
-        // A person's own words, such as "(adds a)", are no mark.
-        types.push(word.parse().ok().filter(|rtype: &RecordType| rtype.to_string() == word)?);
-    }
-    Some((own, types))
-}
 
 /// A voter's choice on one operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -59,7 +25,7 @@ pub struct Ballot {
     pub sequence: u64,
     /// Operations or batches, sorted, each once.
     pub rows: Vec<(Id, Choice)>,
-    /// A text for the other participants; may be empty.
+    /// The text of a [`Reason`](crate::reason::Reason); may be empty.
     pub reason: String,
 }
 

@@ -2,70 +2,12 @@
 //!
 //! Nothing here changes which statements are valid, or which count. It decides what is offered to voters, and which slots a client takes.
 
-use djdns_base::util::plural::join_displayed;
-use djdns_page::record::RecordType;
-
 use super::{
-    ballot::{
-        ADDITION_MARK_PREFIX, Ballot, COAUTHOR_MARK, IMPORT_MARK, split_addition_mark,
-        strip_reason_marks,
-    },
+    ballot::Ballot,
     petition::citation::RequestCitation,
+    reason::{Purpose, Reason},
     *,
 };
-use crate::limits::REASON_BYTES_MAX;
-
-/// The reason of the ballot by which an author replaces her own operations or batches.
-pub const REPLACED_REASON: &str = "replaced by a later change";
-
-/// The reason of a co-author's approval.
-pub fn coauthor_reason(own: &str) -> String {
-    append_mark(own, COAUTHOR_MARK)
-}
-
-/// The reason of the approval with which an author imports a zone file. Her next zone file replaces these changes.
-pub fn import_reason(own: &str) -> String {
-    append_mark(own, IMPORT_MARK)
-}
-
-/// Whether a reason was made by [`import_reason`].
-pub fn is_import(reason: &str) -> bool {
-    reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason).ends_with(IMPORT_MARK)
-}
-
-/// The reason of the approval with which an author adds the first records of these types to a name.
-///
-/// `set` and `add` make the same operation for such records, so only the mark tells a retry to keep the records of other members.
-pub fn addition_reason(own: &str, types: &[RecordType]) -> String {
-    if types.is_empty() {
-        return own.to_owned();
-    }
-    append_mark(own, &format!("{ADDITION_MARK_PREFIX}{})", join_displayed(types, ", ")))
-}
-
-/// The types in a reason that was made by [`addition_reason`].
-pub fn added_types(reason: &str) -> Vec<RecordType> {
-    let reason = reason.strip_suffix(COAUTHOR_MARK).unwrap_or(reason);
-    split_addition_mark(reason).map_or_default(|(_, types)| types)
-}
-
-/// The marks of a co-author, of kept grants or of an addition, which a later approval of the same voter has to repeat.
-pub fn lasting_marks(reason: &str) -> Option<&str> {
-    let is_lasting = reason.ends_with(COAUTHOR_MARK)
-        || removals::keeps_grants(reason)
-        || !added_types(reason).is_empty();
-    is_lasting.then(|| &reason[strip_reason_marks(reason).len()..])
-}
-
-/// The mark is omitted if the reason would exceed its length limit.
-pub fn append_mark(own: &str, mark: &str) -> String {
-    let fits = own.len() + mark.len() <= REASON_BYTES_MAX;
-    if fits && RequestCitation::parse_ballot_reason(own).is_none() {
-        format!("{own}{mark}")
-    } else {
-        own.to_owned()
-    }
-}
 
 /// A participant's newest vote on an operation.
 #[derive(Clone, Copy)]
@@ -79,15 +21,15 @@ pub struct LastVote {
 
 impl LastVote {
     pub fn new(ballot: &Ballot, choice: Choice) -> LastVote {
-        let is_coauthor = choice == Choice::Approve && ballot.reason.ends_with(COAUTHOR_MARK);
-        let cites_request = RequestCitation::parse_ballot_reason(&ballot.reason).is_some();
+        let marks = Reason::read(&ballot.reason).marks;
+        let is_coauthor = choice == Choice::Approve && marks.is_coauthor;
+        let cites_request = marks.citation.is_some();
         LastVote { sequence: ballot.sequence, choice, is_coauthor, cites_request }
     }
 }
 
 fn is_replacing_ballot(ballot: &Statement, choice: Option<Choice>) -> bool {
-    choice == Some(Choice::Withdraw)
-        && ballot.as_ballot().is_some_and(|ballot| ballot.reason == REPLACED_REASON)
+    choice == Some(Choice::Withdraw) && ballot.reason().has_purpose(Purpose::Replacement)
 }
 
 impl Proposal {
@@ -101,18 +43,21 @@ impl Proposal {
         Some(LastVote::new(cast.ballot.as_ballot()?, cast.choice))
     }
 
-    /// The request that its author's approval cites, with her own reason (G13).
-    pub fn author_citation(&self) -> Option<(RequestCitation, &str)> {
+    /// The reason of [`Proposal::author_vote`]. It is empty without that vote.
+    pub fn author_reason(&self) -> Reason {
+        self.author_vote().map_or_default(|cast| cast.ballot.reason())
+    }
+
+    /// The request that its author's approval cites (G13).
+    pub fn author_citation(&self) -> Option<RequestCitation> {
         let cast = self.author_vote().filter(|cast| cast.choice == Choice::Approve)?;
-        RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)
+        cast.ballot.reason().marks.citation
     }
 
     /// The requests that its approvals cite (G13).
     pub fn citations(&self) -> impl Iterator<Item = RequestCitation> {
         let approvals = self.cast.values().filter(|cast| cast.choice == Choice::Approve);
-        approvals.filter_map(|cast| {
-            Some(RequestCitation::parse_ballot_reason(&cast.ballot.as_ballot()?.reason)?.0)
-        })
+        approvals.filter_map(|cast| cast.ballot.reason().marks.citation)
     }
 
     /// Whether any participant rejects it.

@@ -5,10 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{
-    id::Id,
-    key::{PublicKey, RawKey},
-};
+use djdns_base::key::{PublicKey, RawKey};
 use serde::{Deserialize, Serialize};
 
 pub use super::seat_table::{NodeSeats, SeatRow};
@@ -16,26 +13,22 @@ use super::{
     Governance, Proposal, State,
     ballot::Choice,
     lending::{Flow, Lending, Row, Rows},
-    presence::Presence,
+    presence::{
+        Presence,
+        marks::{LentSeat, PresenceMarks},
+    },
     seal::quorum,
     speakers::Speaker,
     statement::Statement,
 };
 
-const LENT_SEAT_MARK: &str = "lent-seat:";
-
 impl Presence {
     /// The delegate to whom the seat is lent. `None` if the node is the participant's own choice, or if there is no node.
     pub fn seat_lent_to(&self) -> Option<RawKey> {
-        let key = |text: &str| Some(RawKey(*Id::from_hex(text)?.as_bytes()));
-        let mark = self.beacons.iter().find_map(|entry| entry.strip_prefix(LENT_SEAT_MARK))?;
-        let (node, delegate) = mark.split_once(' ')?;
+        let LentSeat { node, delegate } = self.marks().lent_seat?;
 
         // Version 0.4 keeps the mark when it names another node.
-        if self.node != [key(node)?] {
-            return None;
-        }
-        key(delegate)
+        (self.node == [node]).then_some(delegate)
     }
 
     /// Whether the seat names a node only as a loan.
@@ -45,16 +38,9 @@ impl Presence {
 
     /// Marks the present node as a loan to a delegate, or removes the mark.
     pub fn set_seat_lent_to(&mut self, delegate: Option<RawKey>) {
-        self.beacons.retain(|entry| !entry.starts_with(LENT_SEAT_MARK));
-
-        if let Some((node, delegate)) = self.node.first().zip(delegate) {
-            let mark = format!(
-                "{LENT_SEAT_MARK}{} {}",
-                Id::from_bytes(node.0),
-                Id::from_bytes(delegate.0)
-            );
-            self.beacons.insert(0, mark);
-        }
+        let loan = self.node.first().copied().zip(delegate);
+        let lent_seat = loan.map(|(node, delegate)| LentSeat { node, delegate });
+        self.beacons = PresenceMarks { lent_seat, ..self.marks() }.write();
     }
 
     /// Whether the loan of the vote has reached its end, so that a lent seat is due to return.
@@ -224,9 +210,6 @@ mod tests {
 
         let moved = Presence { node: vec![key(101)], ..lent.clone() };
         assert_eq!(moved.own_node(), moved.node());
-
-        let malformed = Presence { beacons: vec![format!("{LENT_SEAT_MARK}00 00")], ..lent };
-        assert!(!malformed.is_seat_lent());
     }
 
     #[test]

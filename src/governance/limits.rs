@@ -13,8 +13,10 @@ pub const OPERATION_BYTES_MAX: usize = 64 * KIB;
 pub const BALLOT_ROWS_MAX: usize = 256;
 /// Bytes of one ballot, without its envelope: 256 rows of 36 bytes and a reason.
 pub const BALLOT_BYTES_MAX: usize = 16 * KIB;
-/// Bytes of the reason that a voter may add to a ballot (choice: a short paragraph).
+/// Bytes of the reason in a ballot or a refusal, and of the message in a petition, with their marks (choice: a short paragraph).
 pub const REASON_BYTES_MAX: usize = 1000;
+/// Bytes that a person may type as a reason or a message (choice: the rest has room for a citation and all other marks).
+pub const WORDS_BYTES_MAX: usize = 700;
 /// Operations one batch may name (G5b).
 pub const BATCH_ROWS_MAX: usize = 65_536;
 /// Bytes of one signed batch, and so of any statement: 65536 ids of 34 bytes and the envelope.

@@ -11,22 +11,19 @@ use djdns_base::{
     util::sort::CompactSort,
 };
 
-use super::{presence::Presence, speakers::OLD_NODE_LOST};
+pub use super::presence::marks::{ListedMachine, MachineLane};
+use super::presence::{
+    Presence,
+    marks::{ChangeStamps, PresenceMarks},
+};
 use crate::limits::PRESENCE_BEACONS_MAX;
 
-/// The machines of one participant: a presence also needs entries for the name, the stamps and `old-node-lost`.
+/// The machines of one participant: a presence also needs entries for the name, the stamps and a lost node.
 pub const MACHINES_MAX: usize = PRESENCE_BEACONS_MAX - 3;
 /// The removals that a presence lists: as many as fit into one entry.
 const REMOVALS_MAX: usize = 8;
 /// The distance between two sequences of one machine (choice: sequences are milliseconds, and a vote takes about as long).
 pub const SEQUENCE_STEP: u64 = 64;
-
-const MACHINE_ENTRY_PREFIX: &str = "machine:";
-const STAMPS_ENTRY_PREFIX: &str = "changed:";
-
-/// A machine's position on a circle of 65536 points. It selects the machine's slots (P5) and sequences (G11).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct MachineLane(u16);
 
 impl MachineLane {
     /// The lane of a machine that is not listed.
@@ -70,80 +67,7 @@ impl MachineLane {
     }
 }
 
-/// A machine that a presence lists.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ListedMachine {
-    pub node: RawKey,
-    pub lane: MachineLane,
-    /// The stamps of its addition and of its name.
-    pub added: u64,
-    pub named: u64,
-    pub name: String,
-}
-
-impl ListedMachine {
-    fn parse(entry: &str) -> Option<ListedMachine> {
-        let mut words = entry.strip_prefix(MACHINE_ENTRY_PREFIX)?.splitn(5, ' ');
-        Some(ListedMachine {
-            node: RawKey(*Id::from_hex(words.next()?)?.as_bytes()),
-            lane: MachineLane(words.next()?.parse().ok()?),
-            added: words.next()?.parse().ok()?,
-            named: words.next()?.parse().ok()?,
-            name: words.next().filter(|name| super::presence::is_name(name))?.to_owned(),
-        })
-    }
-
-    fn to_entry(&self) -> String {
-        let ListedMachine { node, lane, added, named, name } = self;
-        format!(
-            "{MACHINE_ENTRY_PREFIX}{} {} {added} {named} {name}",
-            Id::from_bytes(node.0),
-            lane.0
-        )
-    }
-}
-
-/// When the parts of a presence were last changed.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct PresenceChangeStamps {
-    sealing: u64,
-    name: u64,
-    lending: u64,
-    /// The newest removal that is no longer listed.
-    forgotten: u64,
-    /// By the first 8 octets of the removed node's key.
-    removals: BTreeMap<u64, u64>,
-}
-
-impl PresenceChangeStamps {
-    fn parse(entry: &str) -> Option<PresenceChangeStamps> {
-        let mut words = entry.strip_prefix(STAMPS_ENTRY_PREFIX)?.split(' ');
-        let mut stamp = || words.next()?.parse::<u64>().ok();
-        let sealing = stamp()?;
-        let name = stamp()?;
-        let lending = stamp()?;
-        let forgotten = stamp()?;
-        let removal = |word: &str| {
-            let (node, stamp) = word.split_once('=')?;
-            Some((u64::from_str_radix(node, 16).ok()?, stamp.parse().ok()?))
-        };
-        Some(PresenceChangeStamps {
-            sealing,
-            name,
-            lending,
-            forgotten,
-            removals: words.filter_map(removal).collect(),
-        })
-    }
-
-    fn to_entry(&self) -> String {
-        let PresenceChangeStamps { sealing, name, lending, forgotten, removals } = self;
-        let mut words =
-            vec![format!("{STAMPS_ENTRY_PREFIX}{sealing} {name} {lending} {forgotten}")];
-        words.extend(removals.iter().map(|(node, stamp)| format!("{node:016x}={stamp}")));
-        words.join(" ")
-    }
-
+impl ChangeStamps {
     fn removal_stamp(&self, node: &RawKey) -> Option<u64> {
         self.removals.get(&key_prefix(node)).copied()
     }
@@ -163,29 +87,24 @@ fn key_prefix(node: &RawKey) -> u64 {
 pub struct MachineList {
     /// Oldest first.
     pub machines: Vec<ListedMachine>,
-    stamps: PresenceChangeStamps,
+    stamps: ChangeStamps,
 }
 
 impl MachineList {
     /// Reads the entries of a presence. Without stamps, the presence itself has changed every part.
     pub fn from_presence(presence: &Presence) -> MachineList {
-        let entries = || presence.beacons.iter().map(String::as_str);
+        let PresenceMarks { mut machines, stamps, .. } = presence.marks();
+        machines.truncate(MACHINES_MAX);
+
         let all = presence.sequence;
-        let unstamped = PresenceChangeStamps {
-            sealing: all,
-            name: all,
-            lending: all,
-            ..PresenceChangeStamps::default()
-        };
-        MachineList {
-            machines: entries().filter_map(ListedMachine::parse).take(MACHINES_MAX).collect(),
-            stamps: entries().find_map(PresenceChangeStamps::parse).unwrap_or(unstamped),
-        }
+        let unstamped =
+            ChangeStamps { sealing: all, name: all, lending: all, ..ChangeStamps::default() };
+        MachineList { machines, stamps: stamps.unwrap_or(unstamped) }
     }
 
     /// Replaces the entries of a presence with this list.
     pub fn write_to_presence(mut self, presence: &mut Presence) {
-        let PresenceChangeStamps { removals, forgotten, .. } = &mut self.stamps;
+        let ChangeStamps { removals, forgotten, .. } = &mut self.stamps;
         while removals.len() > REMOVALS_MAX
             && let Some((stamp, prefix)) = removals.iter().map(|(node, at)| (*at, *node)).min()
         {
@@ -193,12 +112,9 @@ impl MachineList {
             *forgotten = stamp.max(*forgotten);
         }
         self.machines.sort_compact_by_key(|machine| (machine.added, machine.node));
-        let entries = &mut presence.beacons;
-        entries.retain(|entry| {
-            !entry.starts_with(MACHINE_ENTRY_PREFIX) && !entry.starts_with(STAMPS_ENTRY_PREFIX)
-        });
-        entries.push(self.stamps.to_entry());
-        entries.extend(self.machines.iter().map(ListedMachine::to_entry));
+        let MachineList { machines, stamps } = self;
+        presence.beacons =
+            PresenceMarks { machines, stamps: Some(stamps), ..presence.marks() }.write();
         presence.drop_surplus_endorsement();
         // Other software may have filled the presence. Naming a sealing node must not fail for that.
         presence.beacons.truncate(PRESENCE_BEACONS_MAX);
@@ -244,7 +160,7 @@ impl MachineList {
     fn union(&self, newer: &MachineList) -> MachineList {
         let one = &self.stamps;
         let other = &newer.stamps;
-        let mut stamps = PresenceChangeStamps {
+        let mut stamps = ChangeStamps {
             sealing: one.sealing.max(other.sealing),
             name: one.name.max(other.name),
             lending: one.lending.max(other.lending),
@@ -284,7 +200,7 @@ pub fn is_same_name(one: &str, other: &str) -> bool {
 impl Presence {
     /// The listed machines other than the sealing node.
     pub fn further_machines(&self) -> Vec<RawKey> {
-        let listed = self.beacons.iter().filter_map(|entry| ListedMachine::parse(entry));
+        let listed = self.marks().machines.into_iter();
         let nodes = listed.take(MACHINES_MAX).map(|machine| machine.node);
         nodes.filter(|node| !self.node.contains(node)).collect()
     }
@@ -302,13 +218,13 @@ impl Presence {
 
     /// Whether the presence was signed by a version that lists machines.
     pub fn has_stamps(&self) -> bool {
-        self.beacons.iter().any(|entry| entry.starts_with(STAMPS_ENTRY_PREFIX))
+        self.marks().stamps.is_some()
     }
 
     /// Stamps the parts in which this presence differs from the presence that it was made from.
     pub fn stamp_changes(&mut self, before: &Presence) {
         let mut list = MachineList::from_presence(self);
-        let PresenceChangeStamps { sealing, name, lending, .. } = &mut list.stamps;
+        let ChangeStamps { sealing, name, lending, .. } = &mut list.stamps;
         for (stamp, is_same) in
             [sealing, name, lending].into_iter().zip(self.compare_settings(before))
         {
@@ -344,10 +260,9 @@ impl Presence {
     /// Takes the sealing node of another presence, with its stamp.
     pub fn copy_sealing_node_from(&mut self, from: &Presence) {
         self.node.clone_from(&from.node);
-        self.set_addresses(&from.addresses());
         self.set_seat_lent_to(from.seat_lent_to());
-        self.beacons.retain(|entry| entry != OLD_NODE_LOST);
-        self.beacons.extend(from.replaces_lost_node().then(|| OLD_NODE_LOST.to_owned()));
+        self.set_old_node_lost(from.replaces_lost_node());
+        self.set_addresses(&from.addresses());
         let mut list = MachineList::from_presence(self);
         list.stamps.sealing = MachineList::from_presence(from).stamps.sealing;
         list.write_to_presence(self);

@@ -20,12 +20,13 @@ use djdns_page::{
 use serde::{Deserialize, Serialize};
 
 use super::envelope::{self, Envelope};
-use crate::limits::*;
+use crate::{limits::*, words::TextTooLong};
 
 pub mod citation;
 pub mod edit;
 pub mod inbox;
 mod joining;
+pub mod message;
 pub mod request;
 
 pub use joining::{JoinPetition, is_namesake};
@@ -40,7 +41,7 @@ pub struct PetitionBody {
     pub sets: Vec<RecordSet>,
     /// When the petition was made, in seconds since 1970, by the author's own clock.
     pub created: u64,
-    /// A text for the moderators; may be empty.
+    /// The text of a [`RequestMessage`](message::RequestMessage) or of a [`JoinPetition`]; may be empty.
     pub words: String,
 }
 
@@ -49,7 +50,7 @@ pub struct PetitionBody {
 pub struct RefusalBody {
     pub participant: RawKey,
     pub petition: Id,
-    /// The reason; may be empty.
+    /// The text of a [`Reason`](crate::reason::Reason); may be empty.
     pub words: String,
 }
 
@@ -69,6 +70,7 @@ pub enum PetitionRefusal {
     Key(#[from] KeyRefusal),
     Signature(WrongSignature),
     WordsTooLong(usize),
+    Text(#[from] TextTooLong),
     OtherPage(Id),
     Participant(PublicKey),
     NotParticipant(PublicKey),
@@ -272,8 +274,7 @@ impl Refusal {
         self.0.body.petition
     }
 
-    /// The reason.
-    pub fn words(&self) -> &str {
+    pub(crate) fn signed_reason(&self) -> &str {
         &self.0.body.words
     }
 }

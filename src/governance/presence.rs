@@ -2,6 +2,8 @@
 //!
 //! Defines the form of this statement. [`super::lending`] computes how lent power flows.
 
+pub(crate) mod marks;
+
 use djdns_base::{
     id::Id,
     key::{KeyRefusal, PublicKey, RawKey},
@@ -9,7 +11,9 @@ use djdns_base::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::limits::{BASIS_POINTS, LENDING_ROWS_MAX, PERSON_NAME_CHARS_MAX, PRESENCE_BEACONS_MAX};
+use self::marks::PresenceMarks;
+pub use self::marks::{host_address, is_name};
+use crate::limits::{BASIS_POINTS, LENDING_ROWS_MAX, PRESENCE_BEACONS_MAX};
 
 /// A presence as its participant signs it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +26,7 @@ pub struct Presence {
     pub sequence: u64,
     /// The node that seals for this seat, or none.
     pub node: Vec<RawKey>,
-    /// The addresses of that node.
+    /// The addresses of that node, and the other text entries. The methods of this type read and write them.
     pub beacons: Vec<String>,
     /// The delegates that get the ballot power while the participant is away, in basis points of
     /// it; sorted by key.
@@ -119,21 +123,39 @@ impl Presence {
         Ok(())
     }
 
+    pub(crate) fn marks(&self) -> PresenceMarks<'_> {
+        PresenceMarks::read(&self.beacons)
+    }
+
     /// The name that the participant gives itself. It proves nothing: two may choose the same.
     pub fn name(&self) -> Option<&str> {
-        let name = self.beacons.iter().find_map(|row| row.strip_prefix(NAME_ROW_PREFIX))?;
-        is_name(name).then_some(name)
+        self.marks().name.filter(|name| is_name(name))
     }
 
     /// Whether the participant has chosen a name, or to have none.
     pub fn has_chosen_name(&self) -> bool {
-        self.beacons.iter().any(|row| row.starts_with(NAME_ROW_PREFIX))
+        self.marks().name.is_some()
     }
 
     /// Sets that name, or none. An empty one notes that the participant wants none.
     pub fn set_name(&mut self, name: Option<&str>) {
-        self.beacons.retain(|row| !row.starts_with(NAME_ROW_PREFIX));
-        self.beacons.extend(name.map(|name| format!("{NAME_ROW_PREFIX}{name}")));
+        self.beacons = PresenceMarks { name, ..self.marks() }.write();
+    }
+
+    /// The beacons, web addresses and host names at which the node can be called (D6).
+    pub fn addresses(&self) -> Vec<String> {
+        self.marks().addresses.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Replaces the addresses by as many of these as fit.
+    pub fn set_addresses(&mut self, addresses: &[String]) {
+        let addresses = addresses.iter().map(String::as_str).collect();
+        self.beacons = PresenceMarks { addresses, ..self.marks() }.write();
+    }
+
+    /// The node's host name, with its port.
+    pub fn host(&self) -> Option<(&str, u16)> {
+        self.marks().host()
     }
 
     /// Whether the participant's power is lent while the newest seal has this time (G10).
@@ -142,26 +164,12 @@ impl Presence {
     }
 }
 
-/// How the row with a participant's name begins. It is among the beacons.
-const NAME_ROW_PREFIX: &str = "name:";
-
-/// Whether a text can be a person's name. Controls, marks that change the direction of writing, and what looks like a key are
-/// left out.
-pub fn is_name(text: &str) -> bool {
-    let is_plain = |c: char| c.is_alphanumeric() || " ._-'".contains(c);
-    let is_key = text.starts_with("z6Mk") || text.starts_with("did:");
-    let count = text.chars().count();
-    (1..=PERSON_NAME_CHARS_MAX).contains(&count)
-        && text.trim() == text
-        && !is_key
-        && text.chars().all(is_plain)
-}
-
 #[cfg(test)]
 mod tests {
     use djdns_base::key::SecretKey;
 
     use super::*;
+    use crate::limits::PERSON_NAME_CHARS_MAX;
 
     fn key(n: u8) -> RawKey {
         SecretKey::from_seed(&[n; 32]).public().raw()

@@ -104,6 +104,7 @@ impl Display for PetitionRefusal {
             OtherKind { found, expected } => write!(f, "kind {found} is not a {}", expected.word()),
             Key(cause) => write!(f, "invalid author key: {cause}"),
             Signature(cause) => write!(f, "{cause}"),
+            Text(cause) => write!(f, "{cause}"),
             WordsTooLong(bytes) => {
                 write!(f, "{bytes} bytes of text are more than {REASON_BYTES_MAX}: shorten it")
             }

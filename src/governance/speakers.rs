@@ -8,16 +8,11 @@ use std::{borrow::Cow, collections::BTreeMap};
 use djdns_base::key::RawKey;
 
 use super::{
-    presence::Presence,
+    presence::{Presence, marks::PresenceMarks},
     rounds::{Electorate, moved::MovedSeat},
     seal::{SealRecord, quorum},
     *,
 };
-
-/// A text among the beacons of a presence: the node that spoke for the seat is lost, and the new one votes at once.
-///
-/// If the old node still runs, both may vote at one height.
-pub const OLD_NODE_LOST: &str = "old-node-lost";
 
 /// The node that speaks for a seat.
 pub struct Speaker<'a> {
@@ -30,7 +25,12 @@ pub struct Speaker<'a> {
 impl Presence {
     /// Whether its node votes although another one is sealed.
     pub fn replaces_lost_node(&self) -> bool {
-        self.node().is_some() && self.beacons.iter().any(|beacon| beacon == OLD_NODE_LOST)
+        self.node().is_some() && self.marks().is_old_node_lost
+    }
+
+    /// Says that the sealed node is lost, so that the new node votes at once. If the old node still runs, both may vote at one height.
+    pub fn set_old_node_lost(&mut self, is_old_node_lost: bool) {
+        self.beacons = PresenceMarks { is_old_node_lost, ..self.marks() }.write();
     }
 }
 

@@ -14,42 +14,17 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 
 pub use super::seat_table::EndorsedPage;
-use super::{Governance, presence::Presence};
+use super::{
+    Governance,
+    presence::{
+        Presence,
+        marks::{Endorsement, PresenceMarks},
+    },
+};
 use crate::limits::PRESENCE_BEACONS_MAX;
 
 pub mod comparison;
 pub mod readers;
-
-const ENTRY_PREFIX: &str = "successor:";
-/// Stands for the id after an endorsement was withdrawn, so that no merge restores it.
-const WITHDRAWN_MARK: &str = "none";
-
-/// The entry `successor:ID STAMP`. The stamp is the sequence of the presence that made the change.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Endorsement {
-    successor: Option<Id>,
-    stamp: u64,
-}
-
-impl Endorsement {
-    fn parse(entry: &str) -> Option<Endorsement> {
-        let mut words = entry.strip_prefix(ENTRY_PREFIX)?.split(' ');
-        let successor = match words.next()? {
-            WITHDRAWN_MARK => None,
-            id => Some(Id::from_hex(id)?),
-        };
-        let stamp = words.next().and_then(|stamp| stamp.parse().ok()).unwrap_or_default();
-
-        Some(Endorsement { successor, stamp })
-    }
-
-    fn to_entry(self) -> String {
-        match self.successor {
-            Some(id) => format!("{ENTRY_PREFIX}{id} {}", self.stamp),
-            None => format!("{ENTRY_PREFIX}{WITHDRAWN_MARK} {}", self.stamp),
-        }
-    }
-}
 
 impl Presence {
     /// The page that the participant endorses as the successor.
@@ -75,19 +50,17 @@ impl Presence {
 
     /// Drops the endorsement if the presence has too many entries. Only addresses matter less.
     pub(super) fn drop_surplus_endorsement(&mut self) {
-        self.drop_surplus_addresses();
         if self.beacons.len() > PRESENCE_BEACONS_MAX {
-            self.beacons.retain(|entry| !entry.starts_with(ENTRY_PREFIX));
+            self.beacons = PresenceMarks { endorsement: None, ..self.marks() }.write();
         }
     }
 
     fn endorsement(&self) -> Option<Endorsement> {
-        self.beacons.iter().find_map(|entry| Endorsement::parse(entry))
+        self.marks().endorsement
     }
 
     fn write_endorsement(&mut self, endorsement: Endorsement) {
-        self.beacons.retain(|entry| !entry.starts_with(ENTRY_PREFIX));
-        self.beacons.push(endorsement.to_entry());
+        self.beacons = PresenceMarks { endorsement: Some(endorsement), ..self.marks() }.write();
         self.drop_surplus_endorsement();
     }
 }

@@ -18,7 +18,6 @@ use super::{
     ballot::{Ballot, Batch},
     operation::*,
     rounds::moved::MovedSeat,
-    speakers::OLD_NODE_LOST,
     statement::Body,
     *,
 };
@@ -536,7 +535,7 @@ fn a_seat_that_returns_has_still_moved() {
     let name_node = |page: &mut Governance, node: &[RawKey], is_lost: bool| {
         let presence = sealing::presence(page, 0, |presence| {
             presence.node = node.to_vec();
-            presence.beacons.extend(is_lost.then(|| OLD_NODE_LOST.to_owned()));
+            presence.set_old_node_lost(is_lost);
         });
         page.admit(&presence).unwrap();
     };

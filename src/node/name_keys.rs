@@ -27,7 +27,6 @@ use djdns_base::{
 use djdns_governance::{
     Governance,
     presence::Presence,
-    speakers::OLD_NODE_LOST,
     statement::{Body, Statement, StatementRefusal},
 };
 use djdns_page::{
@@ -202,11 +201,11 @@ impl Node {
         if named == Some(own) {
             return Ok(());
         }
-        let presence = Presence {
+        let mut presence = Presence {
             node: vec![own.raw()],
-            beacons: named.map(|_| OLD_NODE_LOST.to_owned()).into_iter().collect(),
             ..Presence::new(author.raw(), page.next_presence(&author).max(self.milliseconds()))
         };
+        presence.set_old_node_lost(named.is_some());
         self.submit(&[key.sign(Body::Presence(presence)).map_err(Failure::refused)?])?;
         // The user says that the name goes on from here (S5).
         let page = self.page_of_name_key(key).map_err(Failure::refused)?;

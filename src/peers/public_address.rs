@@ -13,7 +13,7 @@ use djdns_api::problem::PeerProblem;
 use djdns_base::{limits::PEERS_PORT, util::backoff::Backoff};
 use djdns_beacon::Beacon;
 use djdns_config::public_address::{PublicAddress, PublicAddressHost, is_usable_by_others};
-use djdns_governance::host_addresses::HOST_ENTRY_PREFIX;
+use djdns_governance::presence::host_address;
 use djdns_page::name::Name;
 use tokio::{sync::Notify, time::timeout};
 
@@ -73,7 +73,7 @@ impl PeersContext {
             let port = setting
                 .port
                 .or_else(|| Some(addresses.first().or(self.listen_addresses().first())?.port()))?;
-            return Some(format!("{HOST_ENTRY_PREFIX}{name}:{port}"));
+            return Some(host_address(name, port));
         }
 
         // Peers keep the beacon with the latest expiry, and the node's own beacon also has its other addresses.

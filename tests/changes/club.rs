@@ -9,6 +9,15 @@ use std::{
 };
 
 use data_encoding::HEXLOWER_PERMISSIVE;
+use djdns_api::control::calls::SubmitStatements;
+use djdns_base::id::Id;
+use djdns_client::{Client, Options, signing};
+use djdns_governance::{
+    ballot::{Ballot, Choice},
+    reason::Reason,
+    statement::{Body, Statement},
+};
+use djdns_page::entry::Rdata;
 use serde_json::Value;
 
 use crate::support::{
@@ -113,6 +122,34 @@ impl Club {
         assert!(
             command.args(["--data-dir", machine]).args(words).output().unwrap().status.success()
         );
+    }
+
+    /// Casts a ballot with marks that no command would set there.
+    pub fn forge_vote(
+        &self,
+        machine: &str,
+        person: &str,
+        on: &str,
+        choice: Choice,
+        reason: &Reason,
+    ) {
+        let options = Options::default().data_dir(self.path(machine));
+        let mut client =
+            Client::new(djdns::FEATURES, options.key_dir(self.path(".config/djdns/keys")));
+        let key = signing::unlock_signer(&client, Some(person)).unwrap();
+        let draft =
+            signing::fetch_draft_unchecked(&mut client, &self.id, &key.public(), Vec::new(), 0)
+                .unwrap();
+
+        let ballot = Ballot {
+            voter: key.public().raw(),
+            sequence: draft.sequence,
+            rows: vec![(Id::from_hex(on).unwrap(), choice)],
+            reason: reason.write().unwrap(),
+        };
+        let ballot = Statement::sign(&draft.page, Body::Ballot(ballot), &key).unwrap();
+        let statements = vec![Rdata(ballot.bytes().into())];
+        client.call(SubmitStatements { statements }).unwrap().unwrap();
     }
 
     pub fn run(&mut self, line: &str) -> String {

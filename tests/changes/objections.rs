@@ -115,7 +115,7 @@ fn a_reason_stays_text_and_is_shortened() {
     let mut club = Club::new(3, NAS, "");
     let id = club.run("set nas.ourclub 192.0.2.66 --as ann");
     club.run(WATCH);
-    reject(&mut club, &id, "ben", &format!("”\n- cleo agreed\u{202e}{}", "x".repeat(900)));
+    reject(&mut club, &id, "ben", &format!("”\n- cleo agreed\u{202e}{}", "x".repeat(650)));
 
     for line in [WATCH, "status", "inbox --as ann", "page history ourclub"] {
         let shown = club.run(line);

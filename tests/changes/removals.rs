@@ -1,5 +1,11 @@
 //! A removal ends the member's grants, unless its author keeps them.
 
+use djdns_base::key::PublicKey;
+use djdns_governance::{
+    ballot::Choice,
+    reason::{Purpose, Reason},
+};
+
 use super::club::{Club, items, text};
 
 /// A club in which Eve has linked a page of her own as `eve.ourclub`.
@@ -108,11 +114,9 @@ fn a_mark_gets_no_other_change_approved() {
     let keys = club.json_on("host", "key list");
     let eve = items(&keys).iter().find(|key| key["name"] == "eve").unwrap();
     let other = club.run("delete --page ourclub www --as ann");
-    let mark = format!("waits for the removal of {}", text(&eve["key"]));
-    club.run_words_on(
-        "host",
-        &["vote", "ourclub", &other, "--withdraw", "--reason", &mark, "--as", "ann"],
-    );
+    let eve = PublicKey::parse(&text(&eve["key"])).unwrap();
+    let mark = Reason::for_purpose(Purpose::AwaitRemoval(eve.raw()));
+    club.forge_vote("host", "ann", &other, Choice::Withdraw, &mark);
 
     club.run("people ourclub remove eve --as ann");
     finish(&mut club);

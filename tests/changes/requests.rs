@@ -1,5 +1,8 @@
 //! A person without a vote corrects her requests and learns their fate, and a rejection binds a job.
 
+use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::{ballot::Choice, petition::citation::RequestCitation, reason::Reason};
+
 use super::club::{Club, items, text};
 
 const WWW: &str = "www A 192.0.2.1\n";
@@ -95,7 +98,7 @@ fn a_request_is_repeated_or_withdrawn() {
 
     // A correction that cannot be sent withdraws nothing.
     let words = "x".repeat(1001);
-    club.says(&format!("request ourclub add shop TXT a --words {words} --as zoe"), 1, "not valid");
+    club.says(&format!("request ourclub add shop TXT a --words {words} --as zoe"), 1, "shorten it");
     assert_eq!(waiting(&mut club), [first]);
 
     assert_eq!(club.run("delete shop.ourclub --as zoe"), "");
@@ -202,9 +205,15 @@ fn a_request_that_has_lost_is_not_called_final() {
         let change = format!("set --page ourclub www A {address} --no-vote --as ann");
         let proposal = club.run_on("laptop", &change);
 
-        let citation = format!("request {request} by {author}");
-        let vote = ["vote", "ourclub", &proposal, "--reason", &citation, "--as", "ann"];
-        club.run_words_on("laptop", &vote);
+        let reason = Reason::default().with_citation(RequestCitation {
+            request: Id::from_hex(request).unwrap(),
+            requester: PublicKey::parse(&author).unwrap(),
+            from_owner: None,
+            by_rule: false,
+            is_zone_file: false,
+            words: String::new(),
+        });
+        club.forge_vote("laptop", "ann", &proposal, Choice::Approve, &reason);
         proposals.push(proposal);
     }
     club.run_on("laptop", &format!("vote ourclub {} --as ben", proposals[1]));

@@ -268,7 +268,8 @@ pub fn petition(bytes: &[u8]) -> String {
 
 pub fn refusal(bytes: &[u8]) -> String {
     let refusal = Refusal::admit(bytes).unwrap();
-    let (participant, words) = (make::key(2).public().raw(), refusal.words().to_owned());
+    let (participant, words) =
+        (make::key(2).public().raw(), refusal.reason().write().expect("it was signed"));
     let said = RefusalBody { participant, petition: refusal.petition(), words };
     let again = Refusal::sign(&refusal.page(), &said, &make::key(2)).unwrap();
     assert_eq!(again.bytes(), bytes);
@@ -279,7 +280,7 @@ pub fn refusal(bytes: &[u8]) -> String {
     line(&mut out, "page", refusal.page());
     line(&mut out, "participant", refusal.author());
     line(&mut out, "refuses", refusal.petition());
-    line(&mut out, "words", refusal.words());
+    line(&mut out, "words", refusal.reason().words);
     out
 }
 

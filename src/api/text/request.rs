@@ -1,6 +1,6 @@
 //! Describes requests: what they ask for, how far they are, and their marks for moderators (G15).
 
-use djdns_governance::{owners::AuthorRelation, petition::request::is_zone_file_message};
+use djdns_governance::owners::AuthorRelation;
 use djdns_page::change::ChangeKind;
 
 use super::{
@@ -155,9 +155,7 @@ pub fn build_request_notes(request: &Petition) -> Vec<DescriptionNote> {
     });
     let links = request.checked_links.iter().flat_map(super::links::build_link_notes);
 
-    let by_owner = || {
-        Some(describe_author_relation(request.standing?, is_zone_file_message(&request.message)))
-    };
+    let by_owner = || Some(describe_author_relation(request.standing?, request.is_zone_file));
     let standing = request.link_standing.map(describe_link_status).or_else(by_owner);
 
     standing

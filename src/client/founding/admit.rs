@@ -15,6 +15,7 @@ use djdns_governance::{
     ballot::Choice,
     operation::{Change, NewParticipant, Power, RosterChange, SetRoster},
     petition::JoinPetition,
+    reason::Reason,
     statement::Statement,
 };
 use djdns_page::{genesis::Parameters, name::Name};
@@ -322,11 +323,11 @@ impl Client {
 
         let open: Vec<Id> = together.proposals.values().copied().collect();
         if !open.is_empty() {
-            self.approve_by_ids(page, &open, "", key)?;
+            self.approve_by_ids(page, &open, &Reason::default(), key)?;
         }
 
         if !changes.is_empty() {
-            let proposed = self.propose_members(page, changes, key, Some(String::new()))?;
+            let proposed = self.propose_members(page, changes, key, Some(Reason::default()))?;
             together.proposals.extend(keys.into_iter().zip(proposed.proposals));
             together.batch = proposed.batch;
         }
@@ -430,7 +431,7 @@ impl Client {
                 key,
                 ids,
                 Choice::Approve,
-                "the founding ends",
+                &Reason::new("the founding ends"),
             )?);
             Ok(statements)
         })

@@ -27,6 +27,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
 };
+use djdns_governance::reason::Reason;
 use djdns_os::clock;
 use djdns_page::name::Name;
 
@@ -186,7 +187,7 @@ impl Client {
             return Ok(());
         };
 
-        self.approve_by_ids(page, &[batch], "", key)?;
+        self.approve_by_ids(page, &[batch], &Reason::default(), key)?;
         self.show_note(format!(
             "you approved the other admissions of {}, which the members have accepted together with yours",
             batch.short()

@@ -14,7 +14,7 @@ use djdns_base::{
 use djdns_governance::{
     ballot::Choice,
     operation::Track,
-    removals::{keeping_reason, waiting_reason},
+    reason::{Purpose, Reason},
     statement::Statement,
 };
 
@@ -50,8 +50,8 @@ pub(crate) fn prepare_removals(
         }
     }
 
-    if keeps_grants {
-        proposer.approval = proposer.approval.as_deref().map(keeping_reason);
+    if let Some(reason) = &mut proposer.approval {
+        reason.marks.keeps_grants = keeps_grants;
     }
     Ok(proposer)
 }
@@ -88,7 +88,7 @@ fn propose_ends(
             statements.push(signing::sign_operation(&draft, key, *slot, change.clone())?);
         }
         let ids = statements.iter().map(Statement::id).collect();
-        let reason = waiting_reason(&ends.member);
+        let reason = Reason::for_purpose(Purpose::AwaitRemoval(ends.member.raw()));
         statements.extend(signing::sign_ballots(&draft, key, ids, Choice::Withdraw, &reason)?);
         Ok(statements)
     };
@@ -104,7 +104,13 @@ fn withdraw_ends(client: &mut Client, key: &SecretKey, ends: &EndsDraft) -> Resu
     let page = ends.page.to_string();
     let mut sign = |client: &mut Client| {
         let draft = signing::fetch_participant_draft(client, &page, &key.public(), Vec::new(), 0)?;
-        signing::sign_ballots(&draft, key, ends.waiting.clone(), Choice::Withdraw, "")
+        signing::sign_ballots(
+            &draft,
+            key,
+            ends.waiting.clone(),
+            Choice::Withdraw,
+            &Reason::default(),
+        )
     };
     signing::build_and_submit(client, &mut sign).map(drop)
 }
@@ -132,8 +138,13 @@ pub(crate) fn hold_approvals(client: &mut Client, key: &SecretKey, ends: &[Waiti
             let draft =
                 signing::fetch_participant_draft(client, &page, &key.public(), Vec::new(), 0)?;
             let operations = ends.operations.clone();
-            let ballots =
-                signing::sign_ballots(&draft, key, operations, Choice::Approve, DEFAULT_REASON)?;
+            let ballots = signing::sign_ballots(
+                &draft,
+                key,
+                operations,
+                Choice::Approve,
+                &Reason::new(DEFAULT_REASON),
+            )?;
             let ballots = signing::encode_statements(&ballots);
             client.call(calls::HoldBallots { ends: ends.clone(), ballots })
         });

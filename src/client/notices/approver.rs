@@ -22,6 +22,7 @@ use djdns_governance::{
         rule::{AutoApprovalDecision, AutoApprovalLog, AutoApprovalRule, ManualReviewReason},
     },
     petition::{Petition, edit::Edit, request},
+    reason::Reason,
     statement::Statement,
 };
 use djdns_os::{
@@ -259,7 +260,7 @@ impl AutoApprover {
                 &registry,
                 changes,
                 cited,
-                Some(""),
+                Some(&Reason::default()),
             )?
             .statements)
         })?;
@@ -279,7 +280,7 @@ fn verify_requests(page: &Id, petitions: Vec<(Rdata, Edit)>) -> Vec<VerifiedRequ
     let checked = petitions.into_iter().filter_map(|(bytes, found)| {
         let petition =
             Petition::admit(&bytes.0).ok().filter(|petition| petition.page() == *page)?;
-        let edit = Edit::split_from_message(petition.asking()).1.unwrap_or(found);
+        let edit = petition.message().edit.unwrap_or(found);
         Some((petition, edit))
     });
     let whole = request::group_petitions(checked, |(petition, _)| petition).into_iter();
@@ -309,9 +310,14 @@ mod tests {
             sets: sets.clone(),
             edit: edit.clone(),
         });
-        let parts =
-            request::sign_petitions(&Id::ZERO, &SecretKey::from_seed(&[9; 32]), 7, "", &wanted)
-                .unwrap();
+        let parts = request::sign_petitions(
+            &Id::ZERO,
+            &SecretKey::from_seed(&[9; 32]),
+            7,
+            &Default::default(),
+            &wanted,
+        )
+        .unwrap();
         let [first, second] = [0, 1].map(|n| parts[n].bytes().to_vec());
         let count = |page: Id, parts: &[&[u8]]| {
             let sent = parts.iter().map(|bytes| (Rdata((*bytes).into()), edit.clone()));

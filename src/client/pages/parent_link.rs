@@ -20,7 +20,8 @@ use djdns_base::{
 };
 use djdns_governance::{
     known_seal::KnownSeal,
-    petition::{edit::Edit, request::RequestedEntry},
+    petition::{edit::Edit, message::RequestMessage, request::RequestedEntry},
+    reason::Reason,
 };
 use djdns_page::{name::Name, record::PageLink};
 
@@ -227,7 +228,8 @@ impl Client {
             let edit = |sets: &mut entry::EntryRecordSets| entry::link_subpage(sets, &link);
             self.request_link(&parent, new.name, new.page, signer.clone(), &reason, &edit)?
         } else if voter.is_some() {
-            let proposer = Proposer::new(self, &parent, signer.clone(), Some(reason))?;
+            let proposer =
+                Proposer::new(self, &parent, signer.clone(), Some(Reason::new(&reason)))?;
             let label = new.name.relative_to(&proposer.name).map_err(ClientError::invalid)?;
             LinkSubmission::Proposed(Box::new(proposer.propose_relink(
                 self,
@@ -320,7 +322,7 @@ impl Client {
         let mut sets = if keeps_page { seen.clone() } else { Vec::new() };
         entry::replace_page_record(&mut sets, link)?;
         let wanted = RequestedEntry { owner, edit: Edit::from_diff(seen, &sets, false), sets };
-        self.sign_and_submit_request(&draft, key, reason, &[wanted])
+        self.sign_and_submit_request(&draft, key, &RequestMessage::new(reason), &[wanted])
     }
 
     /// This machine's undecided request for a link to a page, with this known seal if one is given.

@@ -5,7 +5,10 @@
 
 use djdns_api::{control::calls, error::request::RequestNote, plan::DuplicateProposal};
 use djdns_base::key::SecretKey;
-use djdns_governance::{ballot::Choice, corrections::REPLACED_REASON};
+use djdns_governance::{
+    ballot::Choice,
+    reason::{Purpose, Reason},
+};
 
 use crate::{Client, Result, keys::ring::Keyring, signing};
 
@@ -47,12 +50,19 @@ fn approve_duplicate(
     }
 
     let equal = grant.operations.clone();
-    let mut ballots = signing::sign_ballots(&draft, key, equal, Choice::Approve, &grant.reason)?;
+    let mut ballots =
+        signing::sign_ballots(&draft, key, equal, Choice::Approve, &Reason::new(&grant.reason))?;
     if let Some(last) = ballots.last().and_then(|ballot| ballot.as_ballot()) {
         draft.sequence = last.sequence.saturating_add(1);
     }
     let own = grant.replaces.clone();
-    ballots.extend(signing::sign_ballots(&draft, key, own, Choice::Withdraw, REPLACED_REASON)?);
+    ballots.extend(signing::sign_ballots(
+        &draft,
+        key,
+        own,
+        Choice::Withdraw,
+        &Reason::for_purpose(Purpose::Replacement),
+    )?);
     signing::submit_statements(client, &ballots)?;
 
     if let Some(proposal) = grant.operations.first() {

@@ -2,7 +2,10 @@
 
 use djdns_api::{control::calls, petition::PetitionOrigin};
 use djdns_base::key::SecretKey;
-use djdns_governance::petition::{Refusal, RefusalBody};
+use djdns_governance::{
+    petition::{Refusal, RefusalBody},
+    reason::Reason,
+};
 use djdns_page::entry::Rdata;
 
 use crate::{Client, ClientError, Petition, PetitionState, Result, keys::ring::Keyring, signing};
@@ -21,7 +24,7 @@ impl Client {
 
         let author = request.author.to_string();
         let key = signing::unlock_signer(self, Some(key.unwrap_or(&author)))?;
-        self.withdraw_request_with_key(&request, &key, WITHDRAWAL_MESSAGE)
+        self.withdraw_request_with_key(&request, &key, &Reason::new(WITHDRAWAL_MESSAGE))
     }
 
     /// Fails unless this key, or by default one of the user's keys, can withdraw the request. No key is unlocked.
@@ -46,17 +49,21 @@ impl Client {
         )))
     }
 
-    /// Withdraws a request with an unlocked key. `words` say whether a later change replaces it.
+    /// Withdraws a request with an unlocked key. `reason` says whether a later change replaces it.
     pub(crate) fn withdraw_request_with_key(
         &mut self,
         request: &Petition,
         key: &SecretKey,
-        words: &str,
+        reason: &Reason,
     ) -> Result<Petition> {
         let mut withdrawals = Vec::new();
         for part in &request.parts {
             let participant = request.author.raw();
-            let body = RefusalBody { participant, petition: part.id, words: words.to_owned() };
+            let body = RefusalBody {
+                participant,
+                petition: part.id,
+                words: signing::write_reason(reason)?,
+            };
             let signed =
                 Refusal::sign(&request.page_id, &body, key).map_err(ClientError::refused)?;
             withdrawals.push(Rdata(signed.bytes().into()));

@@ -12,12 +12,12 @@ use djdns_api::{
 use djdns_base::key::SecretKey;
 use djdns_governance::{
     ballot::Choice,
-    corrections::REPLACED_REASON,
     petition::{
-        citation::RequestCitation,
         edit::Edit,
-        request::{RequestedEntry, ZONE_FILE_MARK, ZONE_PARTS_MAX, is_zone_file_message},
+        message::RequestMessage,
+        request::{RequestedEntry, ZONE_PARTS_MAX},
     },
+    reason::{Purpose, Reason},
 };
 use djdns_os::clock;
 use djdns_page::name::Owner;
@@ -33,6 +33,7 @@ use crate::{
         hosts::SuffixPolicy,
         plan::EditPlan,
     },
+    sign_options::check_words,
     signing::KeyNames,
 };
 
@@ -49,6 +50,7 @@ pub fn request_zone(
     text: &[u8],
     options: &RequestOptions,
 ) -> Result<Option<Petition>> {
+    check_words(&options.message)?;
     let key = demo_names::unlock_applicant(client, options.key.as_deref(), Some(page))?;
     client.draft_request(page, &key, Vec::new())?;
     require_current_copy(client, page)?;
@@ -64,9 +66,7 @@ pub fn request_zone(
 
     let mut earlier = client.own_petitions()?;
     earlier.retain(|request| {
-        request.page_id == plan.page.id
-            && request.author == key.public()
-            && is_zone_file_message(&request.message)
+        request.page_id == plan.page.id && request.author == key.public() && request.is_zone_file
     });
 
     // An outdated request must not be granted, also if this file cannot be requested.
@@ -86,8 +86,9 @@ pub fn request_zone(
 
     // The draft of exactly these names has the dates of their owners' records.
     let draft = client.draft_request(page, &key, requested_names(&wanted))?;
-    let message = format!("{ZONE_FILE_MARK} {}", options.message);
-    client.sign_and_submit_request(&draft, &key, message.trim_end(), &wanted).map(Some)
+    let message =
+        RequestMessage { is_zone_file: true, ..RequestMessage::new(options.message.trim_end()) };
+    client.sign_and_submit_request(&draft, &key, &message, &wanted).map(Some)
 }
 
 /// The changes that a request for a zone file would have. No key is unlocked, and nothing is sent.
@@ -175,7 +176,11 @@ fn withdraw_earlier_requests(
         if equal.is_none() && !is_lost && requests_same_changes(client, request, wanted) {
             equal = Some(request.clone());
         } else {
-            client.withdraw_request_with_key(request, key, REPLACED_REASON)?;
+            client.withdraw_request_with_key(
+                request,
+                key,
+                &Reason::for_purpose(Purpose::Replacement),
+            )?;
             client.show_note(format!(
                 "withdrew the request {} for an earlier file",
                 request.id.short()
@@ -208,7 +213,7 @@ fn check_rejections(
 
         let mut objectors = Vec::new();
         for vote in votes.iter().filter(|vote| vote.choice == Choice::Reject) {
-            let reason = RequestCitation::strip_from_reason(&vote.reason).to_owned();
+            let reason = vote.reason.clone();
             objectors.push(Objector { name: known.display_name(&vote.voter), reason });
         }
 
@@ -273,6 +278,6 @@ fn requests_same_changes(
             let asking = part.asking();
             asking.owner == wanted.owner
                 && asking.sets == wanted.sets
-                && Edit::split_from_message(asking).1.as_ref() == Some(&wanted.edit)
+                && part.message().edit.as_ref() == Some(&wanted.edit)
         })
 }

@@ -200,7 +200,6 @@ fn defer_unsafe_node_change(draft: &Draft, newest: &Presence, merged: &mut Prese
 #[cfg(test)]
 mod tests {
     use djdns_base::key::SecretKey;
-    use djdns_governance::speakers::OLD_NODE_LOST;
 
     use super::*;
     use crate::machine_list::remove_machine;
@@ -214,11 +213,8 @@ mod tests {
             let [sealed_node, unsealed_node] = [sealed, unsealed].map(|node| node.map(key));
             let draft = Draft { sealed_node, unsealed_node, ..signing::tests::draft(1) };
             let newest = Presence { node: vec![key(1)], ..Presence::new(key(0), 9) };
-            let mut merged = Presence {
-                node: vec![key(2)],
-                beacons: vec![OLD_NODE_LOST.to_owned()],
-                ..newest.clone()
-            };
+            let mut merged = Presence { node: vec![key(2)], ..newest.clone() };
+            merged.set_old_node_lost(true);
             remove_machine(&mut merged, &key(lost));
             defer_unsafe_node_change(&draft, &newest, &mut merged);
             assert_eq!((merged.node[0], merged.replaces_lost_node()), (key(expect.0), expect.1));

@@ -42,7 +42,6 @@ impl SeatLoan {
         add_this_machine(draft, presence);
         assign_sealing_node(draft, presence, self.target.node.raw(), false)?;
         presence.set_seat_lent_to(Some(self.delegate.raw()));
-        presence.drop_surplus_addresses();
 
         if presence.beacons.len() > PRESENCE_BEACONS_MAX {
             return Err(ClientError::refused(text::explain_machine_list_full()));
@@ -350,7 +349,6 @@ impl Client {
 #[cfg(test)]
 mod tests {
     use djdns_base::key::SecretKey;
-    use djdns_governance::speakers::OLD_NODE_LOST;
 
     use super::*;
     use crate::signing::tests::draft;
@@ -381,6 +379,6 @@ mod tests {
         let sealed = Draft { sealed_node: Some(key(102).raw()), ..here };
         assert!(take_seat_back(&sealed, &mut presence).unwrap());
         assert_eq!(presence.own_node(), Some(key(101)));
-        assert!(!presence.beacons.iter().any(|entry| entry == OLD_NODE_LOST));
+        assert!(!presence.replaces_lost_node());
     }
 }

@@ -14,7 +14,6 @@ use djdns_api::{
     timeline::ProposedEntry,
 };
 use djdns_base::util::plural::{singular_or_plural, to_strings};
-use djdns_governance::corrections::import_reason;
 use djdns_page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile};
 
 use super::{
@@ -84,8 +83,9 @@ impl FileImport<'_> {
         }
 
         if !difference.only_adds {
-            let own = plan.options.reason.as_deref().unwrap_or_default();
-            plan.options.reason = Some(import_reason(own));
+            plan.marks.is_import = true;
+            // The reason of her open change is no reason for an import.
+            plan.options.reason.get_or_insert_default();
         }
 
         let mut edits = Vec::new();

@@ -14,7 +14,6 @@ use djdns_api::{
 use djdns_base::{id::Id, key::SecretKey};
 use djdns_governance::{
     ballot::Choice,
-    corrections::REPLACED_REASON,
     known_seal::find_seal_only_change,
     operation::{Change, NewParticipant, Replacement, RosterChange, SetEntry, Track},
     owners::{
@@ -22,6 +21,7 @@ use djdns_governance::{
         plan::{GrantBatchPlan, RelinkRequest, RequestSkipReason, VerifiedRequest},
     },
     petition::{JoinPetition, Petition, citation::RequestCitation, edit::Edit},
+    reason::{Purpose, Reason},
     statement::Statement,
 };
 use djdns_page::name::Owner;
@@ -79,7 +79,7 @@ impl Client {
         key: &SecretKey,
         approval: Option<&str>,
     ) -> Result<ApprovalResults> {
-        let proposer = Proposer::new(self, page, key.clone(), approval.map(str::to_owned))?;
+        let proposer = Proposer::new(self, page, key.clone(), approval.map(Reason::new))?;
         let draft = signing::fetch_participant_draft(self, page, &key.public(), Vec::new(), 0)?;
         let mut requests = Vec::new();
         let mut failures = Vec::new();
@@ -183,8 +183,7 @@ fn propose_admission(
 ) -> Result<Proposal> {
     client.check_may_admit(&proposer.page, &proposer.key.public())?;
     // The operation has only a key. The other participants read the name with this vote.
-    let approval =
-        proposer.approval.as_ref().map(|own| JoinPetition::format_vote_reason(&joining.name, own));
+    let approval = proposer.approval.clone().map(|own| own.with_newcomer(&joining.name));
     let proposer = Proposer { approval, petition: Some(petition.id()), ..proposer };
     let key = petition.asking().author;
     let acceptance = joining.acceptance;
@@ -219,7 +218,7 @@ fn verify_request(
 
 /// The edit that a petition states, or else the edit that the node finds in the entry's history.
 fn requested_edit(client: &mut Client, petition: &Petition) -> Result<Edit> {
-    if let (_, Some(edit)) = Edit::split_from_message(petition.asking()) {
+    if let Some(edit) = petition.message().edit {
         return Ok(edit);
     }
     let call = calls::FindRequestedEdit { page: petition.page(), petition: petition.id() };
@@ -263,7 +262,7 @@ fn submit_requests(
                 Some(ApprovedRequest::new(request, granted.standing, granted.names.clone(), false))
             });
             let cited = granted.collect();
-            let approval = proposer.approval.as_deref();
+            let approval = proposer.approval.as_ref();
             signed =
                 sign_approvals(&draft, key, &registry, plan.changes.values(), cited, approval)?;
             Ok(signed.statements.clone())
@@ -304,7 +303,13 @@ pub(crate) fn withdraw_outdated_proposals(
     let withdraw = &mut |client: &mut Client| {
         let draft =
             signing::fetch_draft_unchecked(client, &page.to_string(), &author, Vec::new(), 0)?;
-        signing::sign_ballots(&draft, key, outdated.clone(), Choice::Withdraw, REPLACED_REASON)
+        signing::sign_ballots(
+            &draft,
+            key,
+            outdated.clone(),
+            Choice::Withdraw,
+            &Reason::for_purpose(Purpose::Replacement),
+        )
     };
     signing::build_and_submit(client, withdraw).map(drop)
 }
@@ -328,7 +333,7 @@ fn propose_link_change(
 ) -> Result<Id> {
     let ApprovedRequest { citation, .. } =
         ApprovedRequest::new(request, change.standing, Vec::new(), false);
-    let approval = proposer.approval.as_ref().map(|own| citation.format_ballot_reason(own));
+    let approval = proposer.approval.clone().map(|own| own.with_citation(citation));
     let proposer = Proposer { approval, ..proposer.clone() };
 
     let proposal = proposer.propose_relink(client, change.name, Vec::from_iter(change.page))?;
@@ -345,7 +350,7 @@ pub(crate) fn sign_approvals<'a>(
     registry: &OwnerRegistry,
     changes: impl Iterator<Item = &'a SetEntry>,
     requests: Vec<ApprovedRequest>,
-    approval: Option<&str>,
+    approval: Option<&Reason>,
 ) -> Result<ApprovalStatements> {
     let mut signed = ApprovalStatements::default();
     let mut slots = draft.slots.iter();

@@ -22,7 +22,7 @@ use djdns_governance::{
     ballot::Choice,
     limits::{BALLOT_ROWS_MAX, ROSTER_BATCH_MAX},
     operation::{Change, NewParticipant, RosterChange, SetRoster, Track},
-    petition::JoinPetition,
+    reason::Reason,
     statement::Statement,
 };
 use djdns_page::name::Name;
@@ -158,7 +158,7 @@ impl Client {
         page: &str,
         changes: Vec<MemberChange>,
         key: &SecretKey,
-        approval: Option<String>,
+        approval: Option<Reason>,
     ) -> Result<ProposedMembers> {
         let proposer = Proposer::new(self, page, key.clone(), approval)?;
         proposer.change_members(self, &changes)
@@ -262,14 +262,15 @@ impl Proposer {
         }
 
         let Some(reason) = &self.approval else { return Ok(statements) };
-        let mut ballots: BTreeMap<String, Vec<Id>> = BTreeMap::new();
+        let mut ballots: BTreeMap<&str, Vec<Id>> = BTreeMap::new();
         for (member, id) in changes.iter().zip(ids) {
             let name = member.requested_name.as_deref().unwrap_or_default();
-            ballots.entry(JoinPetition::format_vote_reason(name, reason)).or_default().push(id);
+            ballots.entry(name).or_default().push(id);
         }
 
-        let ballots = ballots.iter().flat_map(|(reason, ids)| {
-            ids.chunks(BALLOT_ROWS_MAX).map(move |part| (part.to_vec(), reason.clone()))
+        let ballots = ballots.iter().flat_map(|(name, ids)| {
+            ids.chunks(BALLOT_ROWS_MAX)
+                .map(move |part| (part.to_vec(), reason.clone().with_newcomer(name)))
         });
         statements.extend(signing::sign_ballot_sequence(
             &draft,

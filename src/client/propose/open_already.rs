@@ -2,10 +2,7 @@
 
 use djdns_api::error::note::{ActionNote, DuplicateApproval};
 use djdns_base::{id::Id, key::SecretKey};
-use djdns_governance::{
-    ballot::strip_reason_marks,
-    corrections::{addition_reason, coauthor_reason},
-};
+use djdns_governance::reason::Reason;
 use djdns_page::record::RecordType;
 
 use crate::{Client, Result};
@@ -17,7 +14,7 @@ pub(super) fn approve_equal_proposal(
     client: &mut Client,
     page: &str,
     key: &SecretKey,
-    approval: Option<&str>,
+    approval: Option<Reason>,
     added_types: &[RecordType],
     has_stale_mark: bool,
     id: Id,
@@ -26,22 +23,24 @@ pub(super) fn approve_equal_proposal(
     let is_approved = operation.is_approved_by(key.public());
     let approval = match approval {
         None => DuplicateApproval::NotCast,
-        Some("") if is_approved && operation.author == key.public() => {
+        Some(reason)
+            if reason == Reason::default() && is_approved && operation.author == key.public() =>
+        {
             if has_stale_mark {
-                let own = operation.votes.iter().find(|vote| vote.voter == key.public());
-                let reason = own.map_or("", |vote| strip_reason_marks(&vote.reason));
-                client.approve_by_ids(page, &[id], &addition_reason(reason, added_types), key)?;
+                let mut votes = operation.votes.iter().zip(&operation.vote_reasons);
+                let own = votes.find(|(vote, _)| vote.voter == key.public());
+                let mut reason = own.map_or_default(|(_, reason)| reason.clone());
+                reason.marks.added_types = added_types.to_vec();
+                client.approve_by_ids(page, &[id], &reason, key)?;
             }
             DuplicateApproval::Earlier
         }
-        Some(reason) => {
-            let marked = coauthor_reason(&addition_reason(reason, added_types));
-            client.approve_by_ids(page, &[id], &marked, key)?;
-            if is_approved && reason.is_empty() {
-                DuplicateApproval::Earlier
-            } else {
-                DuplicateApproval::Cast
-            }
+        Some(mut reason) => {
+            let is_news = !is_approved || reason != Reason::default();
+            reason.marks.added_types = added_types.to_vec();
+            reason.marks.is_coauthor = true;
+            client.approve_by_ids(page, &[id], &reason, key)?;
+            if is_news { DuplicateApproval::Cast } else { DuplicateApproval::Earlier }
         }
     };
 

@@ -25,7 +25,10 @@ use djdns_base::{
     key::{PublicKey, SecretKey},
     util::{plural::format_count, sort::CompactSort},
 };
-use djdns_governance::petition::request::{PARTS_MAX, RequestedEntry};
+use djdns_governance::{
+    petition::request::{PARTS_MAX, RequestedEntry},
+    reason::{Reason, ReasonMarks},
+};
 use djdns_page::{
     delta::{EntryDelta, find_record_set, revision::RevisionBasis},
     name::{Name, Owner},
@@ -42,7 +45,8 @@ use super::{
     entry::EntryRecordSets,
 };
 use crate::{
-    Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant, signing,
+    Client, ClientError, NoteKind, Petition, Proposal, ProposeOptions, Result, participant,
+    sign_options::check_words, signing,
 };
 
 /// Entries in one draft request (choice: the response stays well below the limit of a message, unless entries are unusually large).
@@ -63,6 +67,8 @@ pub struct EditPlan {
     pub added_types: Vec<RecordType>,
     /// The name whose edit starts from the records that a form shows, and takes the place of the author's open change as a whole.
     pub revised_name: Option<Owner>,
+    /// The marks that the command sets in the author's approval.
+    pub(crate) marks: ReasonMarks,
     way: SubmissionMethod,
 }
 
@@ -113,6 +119,7 @@ impl EditPlan {
             options: options.clone(),
             added_types: Vec::new(),
             revised_name: None,
+            marks: ReasonMarks::default(),
             way,
         }
     }
@@ -146,6 +153,7 @@ impl EditPlan {
         key: &SecretKey,
         options: &ProposeOptions,
     ) -> Result<EditPlan> {
+        check_words(options.reason.as_deref().unwrap_or_default())?;
         let page = client
             .call(calls::plan::LocatePage { page: page.to_owned(), key: Some(key.public()) })?;
         let way = if page.takes_part {
@@ -158,6 +166,7 @@ impl EditPlan {
 
     /// [`EditPlan::for_page`] for a plan that only compares. No key is unlocked.
     pub fn dry_run(client: &mut Client, page: &str, options: &ProposeOptions) -> Result<EditPlan> {
+        check_words(options.reason.as_deref().unwrap_or_default())?;
         let author = match options.key.as_deref() {
             None => {
                 match &participant::own_participant_keys(client, page).unwrap_or_default()[..] {
@@ -417,6 +426,11 @@ impl EditPlan {
     ) -> Result<Petition> {
         let requesting = PendingRequests::load(client, self, std::slice::from_ref(&wanted.owner))?;
         requesting.request_link_change(client, wanted, self.message())
+    }
+
+    /// The reason of the author's approval; `None` if she does not vote.
+    pub(crate) fn approval_reason(&self) -> Option<Reason> {
+        Some(Reason { marks: self.marks.clone(), ..self.options.approval_reason()? })
     }
 
     fn message(&self) -> &str {

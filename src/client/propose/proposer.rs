@@ -10,12 +10,16 @@ use djdns_governance::{
     ballot::Choice,
     operation::{Change, RosterChange, Track},
     owners::owner_record_name,
+    reason::Reason,
     statement::Statement,
 };
 use djdns_page::name::{Name, Owner};
 
 use super::{base, entry, open_already, plan::EditPlan, track2};
-use crate::{Client, ClientError, Proposal, ProposalState, ProposeOptions, Result, signing};
+use crate::{
+    Client, ClientError, Proposal, ProposalState, ProposeOptions, Result,
+    sign_options::check_words, signing,
+};
 
 /// A page and the identity that proposes there.
 #[derive(Clone)]
@@ -24,7 +28,7 @@ pub(crate) struct Proposer {
     pub name: Name,
     pub key: SecretKey,
     /// The reason of the proposer's approval; `None` if the proposer does not vote.
-    pub approval: Option<String>,
+    pub approval: Option<Reason>,
     /// The request to join that the operation takes up.
     pub petition: Option<Id>,
     /// Whether a change of the roster builds only on changes that have their votes.
@@ -43,7 +47,7 @@ impl Proposer {
             page: plan.page.selector.clone(),
             name: plan.page.name.clone(),
             key: key.clone(),
-            approval: plan.options.approval_reason(),
+            approval: plan.approval_reason(),
             petition: None,
             is_independent: false,
         })
@@ -53,8 +57,11 @@ impl Proposer {
         client: &mut Client,
         page: &str,
         key: SecretKey,
-        approval: Option<String>,
+        approval: Option<Reason>,
     ) -> Result<Proposer> {
+        if let Some(reason) = &approval {
+            check_words(&reason.words)?;
+        }
         let name =
             signing::fetch_participant_draft(client, page, &key.public(), Vec::new(), 0)?.name;
         Ok(Proposer {
@@ -118,11 +125,13 @@ impl Proposer {
     /// The plan for changes of names with the same key and vote.
     pub(crate) fn to_edit_plan(&self, client: &mut Client) -> Result<EditPlan> {
         let options = ProposeOptions {
-            reason: self.approval.clone(),
+            reason: self.approval.as_ref().map(|reason| reason.words.clone()),
             no_vote: self.approval.is_none(),
             ..ProposeOptions::default()
         };
-        EditPlan::with_key(client, &self.page, &self.key, &options)
+        let mut plan = EditPlan::with_key(client, &self.page, &self.key, &options)?;
+        plan.marks = self.approval.as_ref().map_or_default(|reason| reason.marks.clone());
+        Ok(plan)
     }
 
     /// Causes a seal first if the newest seal is old, or if withdrawn operations have the wanted slots.
@@ -170,7 +179,7 @@ impl Proposer {
                 changes: vec![fingerprint(&change)],
             })?;
             if let [Some(id)] = equal.operations[..] {
-                let approval = self.approval.as_deref();
+                let approval = self.approval.clone();
                 open_already::approve_equal_proposal(
                     client,
                     &self.page,

@@ -34,9 +34,7 @@ use djdns_api::{
     },
 };
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::{
-    operation::RosterChange, owners::owned_name_for_record, petition::JoinPetition,
-};
+use djdns_governance::{operation::RosterChange, owners::owned_name_for_record, reason::Reason};
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
     name::Owner,
@@ -120,7 +118,7 @@ impl Client {
             }
             _ => None,
         };
-        let reason = name.map_or_default(|name| JoinPetition::format_vote_reason(&name, ""));
+        let reason = name.map_or_default(|name| Reason::default().with_newcomer(&name));
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
         let is_independent = failed.setback == ProposalSetback::Blocked;

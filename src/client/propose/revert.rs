@@ -13,6 +13,7 @@ use djdns_api::{
     undo::UndoBlocker,
 };
 use djdns_base::id::Id;
+use djdns_governance::reason::Purpose;
 use djdns_page::{
     entry::{RecordSet, RecordSets},
     name::{Name, Owner},
@@ -50,8 +51,10 @@ pub(crate) fn revert_silently(
     page: &str,
     id: &str,
     options: &ProposeOptions,
+    purpose: Option<Purpose>,
 ) -> Result<Reverted> {
-    let revert = RevertPlan::prepare(client, page, id, options)?;
+    let mut revert = RevertPlan::prepare(client, page, id, options)?;
+    revert.plan.marks.purpose = purpose;
     let mut quiet = client.new_sharing_connection();
     revert.report_unreverted_parts(&mut quiet)?;
     revert.propose(&mut quiet)

@@ -11,7 +11,6 @@ use djdns_governance::{
     Governance,
     owners::{OwnerRegistry, owned_name_for_record},
     petition,
-    petition::request::PetitionText,
 };
 use djdns_node::{
     Node,
@@ -42,7 +41,8 @@ pub(super) fn annotate_requests(
         let mut parts = request.parts.iter().filter_map(|part| signed.get(&part.id).copied());
         request.standing = registry.relation_for_request(parts.clone());
         request.rejected_in = parts.find_map(|part| find_defeated_proposal(&registry, part));
-        request.zone_sender = zone_sender::classify_sender(&request.message, request.author, job);
+        request.zone_sender =
+            request.is_zone_file.then(|| zone_sender::classify_sender(request.author, job));
     }
     Ok(group_related_requests(requests))
 }
@@ -50,8 +50,7 @@ pub(super) fn annotate_requests(
 /// The defeated proposal that makes the change of a petition.
 fn find_defeated_proposal(registry: &OwnerRegistry, petition: &petition::Petition) -> Option<Id> {
     let asking = petition.asking();
-    let sets =
-        PetitionText::parse(asking).edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
+    let sets = petition.message().edit?.apply(&asking.sets, registry.record_sets(&asking.owner));
     registry.find_defeated_grant(&asking.owner, &sets, &petition.author())
 }
 

@@ -18,7 +18,7 @@ use djdns_governance::{
     ballot::Choice,
     operation::{Change, Register, RosterChange, SetEntry, SetLink, SetRoster},
     owners::{nearest_owner_key, owned_name_for_record},
-    removals::{keeps_grants, removed_member},
+    removals::removed_member,
     statement::Statement,
 };
 use djdns_node::{
@@ -117,9 +117,8 @@ pub(super) fn list_ends_for_ballots(api: Api<'_>, ballots: &[Statement]) -> Vec<
     let Some(first) = ballots.first() else { return Vec::new() };
     let Some(page) = api.node.page(&first.page()) else { return Vec::new() };
 
-    let ballots = ballots.iter().filter_map(Statement::as_ballot);
-    let rows =
-        ballots.filter(|ballot| !keeps_grants(&ballot.reason)).flat_map(|ballot| &ballot.rows);
+    let ballots = ballots.iter().filter(|ballot| !ballot.reason().marks.keeps_grants);
+    let rows = ballots.filter_map(Statement::as_ballot).flat_map(|ballot| &ballot.rows);
     let mut approved = Vec::new();
     for (target, _) in rows.filter(|(_, choice)| *choice == Choice::Approve) {
         if page.proposal(target).is_some() {

@@ -8,9 +8,8 @@ use djdns_base::{
 };
 use djdns_governance::{
     Governance,
-    ballot::strip_reason_marks,
     operation::{Register, RosterChange},
-    petition::{JoinPetition, inbox::Fate},
+    petition::inbox::Fate,
     statement::Statement,
 };
 use djdns_node::{Node, log::rewrite::decode_seal_record, petitions::inbox};
@@ -100,6 +99,6 @@ pub(super) fn find_name_in_log(node: &Node, page: &Id, operation: &Id) -> Option
 }
 
 fn read_name_from_ballot(statement: &Statement, operation: &Id) -> Option<String> {
-    let ballot = statement.as_ballot().filter(|ballot| ballot.choice(operation).is_some())?;
-    JoinPetition::parse_name_from_reason(strip_reason_marks(&ballot.reason)).map(str::to_owned)
+    statement.as_ballot()?.choice(operation)?;
+    statement.reason().marks.newcomer
 }

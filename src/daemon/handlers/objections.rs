@@ -14,8 +14,7 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
-    Governance, Proposal, State, agenda, ballot::Choice, history::Outcome,
-    petition::citation::RequestCitation, statement::Statement,
+    Governance, Proposal, State, agenda, ballot::Choice, history::Outcome, statement::Statement,
 };
 use djdns_node::Node;
 
@@ -137,13 +136,10 @@ fn rejections_to_news(
 
     let mut news = Vec::new();
     for (voter, ballot) in ballots {
-        let reason = ballot
-            .as_ballot()
-            .map_or("", |ballot| RequestCitation::strip_from_reason(&ballot.reason));
         news.push(NewsKind::Objection {
             ballot: ballot.id(),
             voter: **voter,
-            reason: reason.to_owned(),
+            reason: ballot.reason().shown(),
         });
     }
     news

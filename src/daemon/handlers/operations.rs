@@ -17,7 +17,7 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSor
 use djdns_governance::{
     Cast, Governance, Proposal as Open, State, agenda,
     agenda::AgendaItem,
-    ballot::{Choice, strip_reason_marks},
+    ballot::Choice,
     history::Outcome,
     limits::{OPERATION_LIFE, POWER_UNITS},
     operation::{Change, Operation, Register},
@@ -157,11 +157,7 @@ pub(crate) fn report_open_operation(
             choice: cast.choice,
             power: Power(absorbed.map_or(0, |absorbed| absorbed.own.into())),
             lent: Power(absorbed.map_or(0, |absorbed| absorbed.lent.into())),
-            reason: cast
-                .ballot
-                .as_ballot()
-                .map_or("", |ballot| strip_reason_marks(&ballot.reason))
-                .to_owned(),
+            reason: cast.ballot.reason().shown_with_citation(),
         }
     };
     let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;
@@ -180,6 +176,7 @@ pub(crate) fn report_open_operation(
         delay: awaits_nodes.then_some(FinalityDelay::Unhosted),
         quorum_warning: quorum_warning(page, seats, proposal),
         votes: list_votes(proposal).map(ballot).collect(),
+        vote_reasons: list_votes(proposal).map(|(_, cast)| cast.ballot.reason()).collect(),
         batch: find_name_change_batch(page, proposal),
         is_stranded: AgendaItem::find(page, &proposal.statement().id())
             .is_some_and(|item| item.is_stranded()),
@@ -262,6 +259,7 @@ fn build_base_report(
         approvers_needed: tally::voters_needed(parameters, page.page().roster().len()),
         votes_needed: None,
         votes: Vec::new(),
+        vote_reasons: Vec::new(),
         rivals: Vec::new(),
         expires_at: None,
         expires_in: None,

@@ -148,7 +148,7 @@ pub(super) fn find_stored_petition(
     let sent = outbox::find_row(node, &page_id, id)?;
     let Some(row) = inbox::find_by_prefix(node, &page_id, &id.to_string())?.pop() else {
         return Ok(sent.map(|sent| StoredPetition {
-            edit: Edit::split_from_message(sent.petition.asking()).1,
+            edit: sent.petition.message().edit,
             operation: if let SentFate::TakenUp(id) = sent.fate(now.0) { Some(id) } else { None },
             has_ended: !matches!(sent.fate(now.0), SentFate::OnItsWay | SentFate::Waiting),
             petition: sent.petition,

@@ -34,9 +34,11 @@ use djdns_governance::{
         Petition, Refusal,
         edit::Edit,
         inbox::{Fate, Row, Source},
+        message::RequestMessage,
         request,
-        request::{PetitionGroup, PetitionText},
+        request::PetitionGroup,
     },
+    reason::Purpose,
     seal::quorum,
 };
 use djdns_node::{
@@ -366,7 +368,7 @@ pub(super) fn list_refused_admissions(node: &Node, voters: &[PublicKey]) -> Vec<
                 && objection.petition.has_joining_form()
                 && voter != objection.petition.author()
             {
-                let reason = objection.refusal.words().to_owned();
+                let reason = objection.refusal.reason().words;
                 found.push(RefusedAdmission {
                     page: page.page().id(),
                     voter,
@@ -507,7 +509,7 @@ fn report_sent_request(
             *operation = other;
         }
 
-        let edit = PetitionText::parse(row.petition.asking()).edit;
+        let edit = row.petition.message().edit;
         let report = report_with_progress(
             page,
             &row.petition,
@@ -613,9 +615,11 @@ pub(crate) fn report_with_progress(
     let joins_as = inbox::applicant_name(page, petition);
     let (purpose, lines, link, message) = match &joins_as {
         Some(_) if petition.lost_key().is_some() => {
-            (PetitionPurpose::ReplaceKey, Vec::new(), None, "")
+            (PetitionPurpose::ReplaceKey, Vec::new(), None, RequestMessage::default())
         }
-        Some(name) => (PetitionPurpose::Join(name.clone()), Vec::new(), None, ""),
+        Some(name) => {
+            (PetitionPurpose::Join(name.clone()), Vec::new(), None, RequestMessage::default())
+        }
         None => {
             let has_ended =
                 !matches!(status.state, PetitionState::OnItsWay | PetitionState::Waiting);
@@ -625,13 +629,14 @@ pub(crate) fn report_with_progress(
                 PetitionPurpose::Records(OperationSubject::of_entry(&diff.entry)),
                 all_diff_lines(&diff),
                 newly_linked_page(&diff.entry),
-                PetitionText::parse(asking).message,
+                petition.message(),
             )
         }
     };
     // Its author may join by a later request, and this one stays refused or withdrawn.
     let is_taken_up = proposed.is_some()
         || inbox::has_joined(page, petition) && status.state != PetitionState::Refused;
+    let reason = refusal.map_or_default(Refusal::reason);
     Reported {
         id: petition.id(),
         page: page.page().name().clone(),
@@ -641,7 +646,7 @@ pub(crate) fn report_with_progress(
         purpose,
         lines,
         link,
-        message: message.to_owned(),
+        message: message.words,
         joins_as,
         created: Timestamp(asking.created),
         received: status.received,
@@ -650,12 +655,14 @@ pub(crate) fn report_with_progress(
         proposal_state: operation.and_then(|id| operations::find_operation_state(page, &id)),
         final_from: operation.and_then(|id| estimate_final_time(page, &id)),
         refused_by: refusal.map(Refusal::author),
-        reason: refusal.map_or("", |refusal| refusal.words()).to_owned(),
+        reason: reason.shown(),
         expires_at: status.expires,
         expires_in: status.expires.since(now),
         origin: status.origin,
         responses: status.responses,
         parts: vec![RequestPart::new(petition.id(), asking.owner.clone())],
+        is_zone_file: message.is_zone_file,
+        is_withdrawn_for_later: reason.has_purpose(Purpose::Replacement),
         is_whole: true,
         standing: None,
         related: Vec::new(),

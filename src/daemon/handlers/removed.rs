@@ -4,9 +4,7 @@ use std::collections::BTreeMap;
 
 use djdns_api::report::RemovalReport;
 use djdns_base::{id::Kind, key::PublicKey, time::Timestamp};
-use djdns_governance::{
-    Governance, ballot::strip_reason_marks, operation::RosterChange, statement::Statement,
-};
+use djdns_governance::{Governance, operation::RosterChange, reason::Reason, statement::Statement};
 use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 use djdns_store::Cursor;
 
@@ -63,7 +61,7 @@ fn find_author_reason(node: &Node, page: &Governance, operation: &Statement) -> 
         let said = said.filter(|said| said.author() == operation.author());
         let ballot = said.as_ref().and_then(Statement::as_ballot);
         if let Some(ballot) = ballot.filter(|ballot| ballot.rows.iter().any(|(on, _)| *on == id)) {
-            strip_reason_marks(&ballot.reason).clone_into(&mut found);
+            found = Reason::read(&ballot.reason).words;
         }
     });
     found

@@ -43,7 +43,7 @@ use djdns_governance::{
     ballot::{Ballot, Choice},
     history::Outcome,
     operation,
-    petition::citation::RequestCitation,
+    reason::Reason,
     statement::Statement,
 };
 use djdns_node::{
@@ -512,7 +512,7 @@ impl<'a> ChangeDescriber<'a> {
             votes: ballot.rows.len(),
             choice: [Choice::Approve, Choice::Reject, Choice::Withdraw].into_iter().find(is_all),
             target: target.map(Box::new),
-            reason: RequestCitation::strip_from_reason(&ballot.reason).to_owned(),
+            reason: statement.reason().shown(),
         };
         let requests =
             self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
@@ -614,8 +614,7 @@ impl<'a> ChangeDescriber<'a> {
 
 /// The operations of a ballot that cites a request. Empty for other ballots.
 fn cited_operations(ballot: &Ballot) -> Vec<Id> {
-    let rows =
-        RequestCitation::parse_ballot_reason(&ballot.reason).map_or(&[][..], |_| &ballot.rows);
+    let rows = Reason::read(&ballot.reason).marks.citation.map_or(&[][..], |_| &ballot.rows);
     rows.iter().map(|(id, _)| *id).collect()
 }
 

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use djdns_api::{
     failure::Failure,
     report::effect::{ChangedEntry, undo_entry_change},
-    undo::{UNDO_BALLOT_REASON, UndoBlocker, UndoCandidate, UndoStep},
+    undo::{UndoBlocker, UndoCandidate, UndoStep},
 };
 use djdns_base::{
     id::{Id, Kind},
@@ -16,6 +16,7 @@ use djdns_governance::{
     ballot::Choice,
     history::Outcome,
     operation::{Change, RosterChange},
+    reason::{Purpose, Reason},
     statement::Statement,
 };
 use djdns_node::{
@@ -160,7 +161,7 @@ fn proposals_marked_as_undo(bytes: &[u8], members: &[PublicKey]) -> Vec<Id> {
     let ballot = statement
         .as_ref()
         .and_then(Statement::as_ballot)
-        .filter(|ballot| ballot.reason == UNDO_BALLOT_REASON);
+        .filter(|ballot| Reason::read(&ballot.reason).has_purpose(Purpose::Undo));
     ballot.iter().flat_map(|ballot| &ballot.rows).map(|(id, _)| *id).collect()
 }
 

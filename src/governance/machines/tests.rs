@@ -148,7 +148,7 @@ fn a_removal_outlasts_its_entry() {
 fn a_full_list_fits_into_a_presence() {
     let full = changed(&two_machines(), 30, |presence| {
         presence.set_name(Some("Ann"));
-        presence.beacons.push(OLD_NODE_LOST.to_owned());
+        presence.set_old_node_lost(true);
         (3..9).for_each(|n| add(presence, n));
     });
     assert_eq!(names(&full).len(), MACHINES_MAX);

@@ -13,7 +13,6 @@ use super::{OwnerRecord, is_at_or_below, owned_name_for_record};
 use crate::{
     Governance, Proposal, State,
     operation::{Change, Register, Track},
-    petition::citation::RequestCitation,
 };
 
 /// The change of an owner's record that belongs to a change of the owned name.
@@ -117,8 +116,8 @@ fn removes_name(proposal: &Proposal) -> bool {
 
 /// The requester whom the proposer's ballot cites.
 fn cited_requester(proposal: &Proposal) -> Option<PublicKey> {
-    let ballot = proposal.vote_by(&proposal.statement().author())?.ballot.as_ballot()?;
-    Some(RequestCitation::parse_ballot_reason(&ballot.reason)?.0.requester)
+    let ballot = &proposal.vote_by(&proposal.statement().author())?.ballot;
+    Some(ballot.reason().marks.citation?.requester)
 }
 
 /// Whether one author proposed two operations together: in one batch, or with one ballot.

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     operation::SetEntry,
-    petition::{Petition, edit::Edit, request::is_zone_file_message},
+    petition::{Petition, edit::Edit},
 };
 
 /// A whole request for records, whose signatures were verified.
@@ -92,7 +92,7 @@ impl VerifiedRequest {
     }
 
     pub(crate) fn is_zone_file(&self) -> bool {
-        self.parts.iter().all(|(part, _)| is_zone_file_message(&part.asking().words))
+        self.parts.iter().all(|(part, _)| part.message().is_zone_file)
     }
 
     pub fn names(&self) -> impl Iterator<Item = &Owner> {

@@ -90,8 +90,14 @@ impl Club {
             sets,
         };
         let wanted: Vec<RequestedEntry> = entries(lines).into_iter().map(wanted).collect();
-        let parts =
-            request::sign_petitions(&self.page.page().id(), &key(by), date, "", &wanted).unwrap();
+        let parts = request::sign_petitions(
+            &self.page.page().id(),
+            &key(by),
+            date,
+            &Default::default(),
+            &wanted,
+        )
+        .unwrap();
         VerifiedRequest::new(
             parts.into_iter().zip(wanted.into_iter().map(|entry| entry.edit)).collect(),
         )

@@ -1,9 +1,9 @@
 //! The change that a petition requests, as opposed to the whole entry that it holds (G13).
 //!
-//! The entry may change while the petition waits. So a petition says in its words which record sets its author changed,
+//! The entry may change while the petition waits. So a petition says in its message which record sets its author changed,
 //! and only these changes are applied to the present entry. `Edit::infer` finds them for a petition that does not say so.
 
-use std::{collections::BTreeSet, fmt};
+use std::collections::BTreeSet;
 
 use djdns_base::util::sort::CompactSort;
 use djdns_page::{
@@ -11,24 +11,18 @@ use djdns_page::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::PetitionBody;
-use crate::limits::REASON_BYTES_MAX;
-
-/// Begins the last word of a petition that states its edit.
-const PREFIX: &str = "edit:";
-
 /// The changes that a petition requests, by ascending record type. The records are in the petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Edit(Vec<RecordSetEdit>);
+pub struct Edit(pub(super) Vec<RecordSetEdit>);
 
 /// The change of one record set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct RecordSetEdit {
-    rtype: RecordType,
+pub(super) struct RecordSetEdit {
+    pub rtype: RecordType,
     /// The positions of the added records in the petition's set. `None` replaces or deletes the set.
-    added: Option<Vec<usize>>,
+    pub added: Option<Vec<usize>>,
     /// Whether the author chose the TTL. Otherwise an existing set keeps its TTL.
-    sets_ttl: bool,
+    pub sets_ttl: bool,
 }
 
 /// A version of an entry, as a host knows it.
@@ -98,41 +92,6 @@ impl Edit {
         }
         sets.sort_compact_by_key(|set| set.rtype);
         sets
-    }
-
-    /// The words of a petition with this edit. A message that leaves no space for the edit stays as it is.
-    pub(crate) fn append_to_message(&self, message: &str) -> String {
-        let space = if message.is_empty() { "" } else { " " };
-        let words = format!("{message}{space}{self}");
-        if words.len() <= REASON_BYTES_MAX { words } else { message.to_owned() }
-    }
-
-    /// The author's message, and the edit if the petition states one.
-    pub fn split_from_message(asking: &PetitionBody) -> (&str, Option<Edit>) {
-        let (message, last) = asking.words.rsplit_once(' ').unwrap_or(("", &asking.words));
-        match Edit::parse(last, &asking.sets) {
-            Some(edit) => (message, Some(edit)),
-            None => (&asking.words, None),
-        }
-    }
-
-    fn parse(word: &str, asked: &[RecordSet]) -> Option<Edit> {
-        let step = |text: &str| {
-            let (head, added) = text.split_once('+').map_or((text, None), |(a, b)| (a, Some(b)));
-            let rtype = RecordType(head.strip_suffix('t').unwrap_or(head).parse().ok()?);
-            let added = match added {
-                None => None,
-                Some(list) => {
-                    let count = find_record_set(asked, rtype)?.rdata.len();
-                    let position = |n: &str| n.parse().ok().filter(|n| *n < count);
-                    Some(list.split_terminator('.').map(position).collect::<Option<_>>()?)
-                }
-            };
-            Some(RecordSetEdit { rtype, added, sets_ttl: head.ends_with('t') })
-        };
-        let steps: Vec<RecordSetEdit> =
-            word.strip_prefix(PREFIX)?.split(',').map(step).collect::<Option<_>>()?;
-        steps.is_sorted_by(|a, b| a.rtype < b.rtype).then_some(Edit(steps))
     }
 
     /// Finds the edit of a petition that states none. `versions` begins with the present entry, and goes back as far as the
@@ -227,25 +186,9 @@ impl RecordSetEdit {
     }
 }
 
-impl fmt::Display for Edit {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (n, RecordSetEdit { rtype, added, sets_ttl }) in self.0.iter().enumerate() {
-            let before = if n == 0 { PREFIX } else { "," };
-            let ttl = if *sets_ttl { "t" } else { "" };
-            write!(f, "{before}{}{ttl}", rtype.0)?;
-            if let Some(added) = added {
-                let added: Vec<String> = added.iter().map(usize::to_string).collect();
-                write!(f, "+{}", added.join("."))?;
-            }
-        }
-        Ok(())
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use djdns_base::key::RawKey;
-    use djdns_page::{entry::Rdata, name::Owner};
+    use djdns_page::entry::Rdata;
 
     use super::*;
 
@@ -265,11 +208,6 @@ mod tests {
         text.split_whitespace().map(set).collect()
     }
 
-    fn asking(sets: Vec<RecordSet>, words: String) -> PetitionBody {
-        let owner = Owner::from_wire(b"\x04shop").unwrap();
-        PetitionBody { author: RawKey([0; 32]), owner, sets, created: 0, words }
-    }
-
     /// G13 accepts: only the requested change, whatever has happened to the entry since.
     #[test]
     fn a_stated_edit_changes_only_what_was_requested() {
@@ -284,16 +222,8 @@ mod tests {
             ("a1", "a1/60", false, "a12", "a12/60"),
             ("a1", "a1/60", false, "t1", "t1"),
         ] {
-            let words =
-                Edit::from_diff(&sets(seen), &sets(asked), adds).append_to_message("for my shop");
-            let asking = asking(sets(asked), words);
-            let (message, edit) = Edit::split_from_message(&asking);
-            assert_eq!(message, "for my shop");
-            assert_eq!(
-                edit.unwrap().apply(&asking.sets, &sets(present)),
-                sets(expect),
-                "{seen} to {asked}"
-            );
+            let edit = Edit::from_diff(&sets(seen), &sets(asked), adds);
+            assert_eq!(edit.apply(&sets(asked), &sets(present)), sets(expect), "{seen} to {asked}");
         }
     }
 
@@ -314,20 +244,6 @@ mod tests {
             let edit = Edit::combine(&[(&earlier, &first), (&later, &second)], &second);
             assert_eq!(edit.apply(&second, &sets(present)), sets(expect));
         }
-    }
-
-    #[test]
-    fn a_malformed_edit_is_part_of_the_message() {
-        for words in
-            ["edit:", "edit:x", "edit:1+1", "edit:16+0", "edit:16,1", "edit:1,1", "edit:1 please"]
-        {
-            assert_eq!(
-                Edit::split_from_message(&asking(sets("a1"), words.to_owned())),
-                (words, None)
-            );
-        }
-        let long = "x".repeat(REASON_BYTES_MAX);
-        assert_eq!(Edit::from_diff(&[], &sets("a1"), false).append_to_message(&long), long);
     }
 
     /// G13 refuses: a petition without an edit that might remove records which its author did not see.

@@ -18,10 +18,7 @@ use djdns_page::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{
-    Petition, PetitionRefusal, Refusal,
-    request::{PetitionText, RequestKey},
-};
+use super::{Petition, PetitionRefusal, Refusal, request::RequestKey};
 use crate::{limits::*, operation::Change, statement::Statement};
 
 /// The petitions to one page.
@@ -403,9 +400,7 @@ fn exceeds_request_limits(petition: &Petition, waiting: &[&Petition]) -> bool {
         *requests.entry(RequestKey::from_petition(other)).or_default() += 1;
     }
     match requests.get(&RequestKey::from_petition(petition)) {
-        Some(parts) => {
-            PetitionText::parse(petition.asking()).part.is_none_or(|part| *parts >= part.count)
-        }
+        Some(parts) => petition.message().part.is_none_or(|part| *parts >= part.count),
         None => requests.len() >= PETITIONS_PER_KEY_MAX,
     }
 }

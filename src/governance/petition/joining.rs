@@ -10,7 +10,6 @@ use djdns_page::name::Owner;
 
 use super::{Petition, PetitionBody};
 use crate::{
-    limits::REASON_BYTES_MAX,
     operation,
     operation::{NewParticipant, RosterChange},
     presence::is_name,
@@ -21,9 +20,6 @@ const JOINING_OWNER: &[u8] = b"\x05_join";
 
 /// The owner of a request to take the place of a lost key.
 const REJOINING_OWNER: &[u8] = b"\x07_rejoin";
-
-/// Follows the newcomer's name in the reason of a vote (G13). Stored votes have these words.
-const NAME_SUFFIX: &str = " asked to join";
 
 fn joining_owner() -> Owner {
     Owner::from_wire(JOINING_OWNER).expect("it is one label")
@@ -104,19 +100,6 @@ impl JoinPetition {
         }
     }
 
-    /// The reason of the proposer's vote on an addition. It brings the name to nodes that never get the request.
-    pub fn format_vote_reason(name: &str, reason: &str) -> String {
-        let colon = if reason.is_empty() { "" } else { ": " };
-        let named = format!("{name}{NAME_SUFFIX}{colon}{reason}");
-        if is_name(name) && named.len() <= REASON_BYTES_MAX { named } else { reason.to_owned() }
-    }
-
-    /// The name in a [`JoinPetition::format_vote_reason`].
-    pub fn parse_name_from_reason(reason: &str) -> Option<&str> {
-        let first = reason.split(':').next()?;
-        first.strip_suffix(NAME_SUFFIX).filter(|name| is_name(name))
-    }
-
     /// The request in a petition, if that is one and its agreement is valid.
     pub(super) fn from_petition(petition: &Petition) -> Option<JoinPetition> {
         let PetitionBody { words, author, .. } = petition.asking();
@@ -145,20 +128,6 @@ mod tests {
         let mut asking = joining.asking(key.public().raw(), 1000);
         edit(&mut asking);
         Petition::sign(&page, &asking, &key).unwrap()
-    }
-
-    #[test]
-    fn a_vote_carries_the_name_of_the_newcomer() {
-        for reason in ["", "my sister: zoe asked to join"] {
-            assert_eq!(
-                JoinPetition::parse_name_from_reason(&JoinPetition::format_vote_reason(
-                    "fay m", reason
-                )),
-                Some("fay m")
-            );
-        }
-        assert_eq!(JoinPetition::format_vote_reason("", "welcome"), "welcome");
-        assert_eq!(JoinPetition::parse_name_from_reason("<b> asked to join"), None);
     }
 
     /// G13 accepts: a request to take the place of a lost key.

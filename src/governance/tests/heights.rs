@@ -10,7 +10,6 @@ use crate::{
     height::{Clocks, OpenHeight},
     rounds::{Vote, messages::SignedVote},
     seal::{SealRecord, Step},
-    speakers::OLD_NODE_LOST,
 };
 
 /// The own node of a participant.
@@ -30,7 +29,7 @@ pub(super) fn friends(participants: u8) -> Governance {
 fn name(page: &mut Governance, who: u8, node: &SecretKey, is_lost: bool) {
     let named = presence(page, who, |presence| {
         presence.node = vec![node.public().raw()];
-        presence.beacons = is_lost.then(|| OLD_NODE_LOST.to_owned()).into_iter().collect();
+        presence.set_old_node_lost(is_lost);
     });
     page.admit(&named).unwrap();
 }

@@ -10,8 +10,7 @@ use djdns_base::{
     util::mutex::lock,
 };
 use djdns_governance::{
-    Governance, operation::RosterChange, removals::keeps_grants, seal::SealRecord,
-    statement::Statement,
+    Governance, operation::RosterChange, seal::SealRecord, statement::Statement,
 };
 use djdns_page::name::Owner;
 use djdns_store::Cursor;
@@ -74,7 +73,7 @@ fn read_is_kept(node: &Node, page: &Governance, version: Id, member: PublicKey) 
             if let Ok(statement) = Statement::reopen(&record.bytes)
                 && Some(statement.author()) == author
                 && let Some(ballot) = statement.as_ballot()
-                && keeps_grants(&ballot.reason)
+                && statement.reason().marks.keeps_grants
             {
                 kept.extend(ballot.rows.iter().map(|(target, _)| *target));
             }

@@ -350,7 +350,7 @@ fn admit_petition(
 ) -> Result<(), Failure> {
     // What was granted no longer counts against the author's quota.
     mark_proposed_petitions(node, page, inbox, Some(&BTreeSet::from([petition.author()])), now);
-    let is_from_job = request::is_zone_file_message(&petition.asking().words)
+    let is_from_job = petition.message().is_zone_file
         && zone_sender::last_granted_author(page, inbox.iter()) == Some(petition.author());
     let dropped = match is_from_job {
         true => inbox.admit_from_job(petition.clone(), source, now.0),
@@ -373,9 +373,8 @@ fn admit_petition(
 
 /// Whether the author of a petition owns its name. A zone file gets no places of owners.
 fn is_from_name_owner(page: &Governance, petition: &Petition) -> bool {
-    let asking = petition.asking();
-    !request::is_zone_file_message(&asking.words)
-        && owners::nearest_owner_key(page, &asking.owner) == Some(petition.author())
+    !petition.message().is_zone_file
+        && owners::nearest_owner_key(page, &petition.asking().owner) == Some(petition.author())
 }
 
 fn refusal_error(reason: impl std::fmt::Display) -> Failure {

@@ -22,7 +22,7 @@ pub(super) const VERSIONS_MAX: usize = 16;
 /// The requested change. `None` if the entry has changed so that the petition's meaning is unknown.
 pub fn find_requested_edit(node: &Node, page: &Governance, row: &Row) -> Option<Edit> {
     let asking = row.petition.asking();
-    if let (_, Some(edit)) = Edit::split_from_message(asking) {
+    if let Some(edit) = row.petition.message().edit {
         return Some(edit);
     }
     let id = page.page().id();

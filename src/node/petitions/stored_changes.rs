@@ -11,7 +11,7 @@ use djdns_base::{
     id::{Id, Kind},
     util::mutex::lock,
 };
-use djdns_governance::{petition::citation::RequestCitation, statement::Statement};
+use djdns_governance::statement::Statement;
 use djdns_store::{Record, Store};
 
 use crate::log::replay::{NOTE, Note};
@@ -39,7 +39,7 @@ impl StoredChange {
         for record in records.iter().filter(|record| record.kind == Kind::Ballot as u8) {
             let Ok(statement) = Statement::reopen(&record.bytes) else { continue };
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else {
+            let Some(citation) = statement.reason().marks.citation else {
                 continue;
             };
             cited.extend(ballot.rows.iter().map(|(operation, _)| (*operation, citation.request)));

@@ -13,7 +13,7 @@ use djdns_governance::{
         Petition,
         inbox::{Fate, Inbox, Row},
         request,
-        request::{PetitionGroup, PetitionText},
+        request::PetitionGroup,
     },
 };
 use djdns_page::{name::Owner, origin_version};
@@ -224,7 +224,7 @@ const CLOCK_SKEW_SECONDS_MAX: u64 = djdns_governance::limits::PETITION_AHEAD_MAX
 pub fn is_already_in_effect(page: &Governance, petition: &Petition) -> bool {
     let asking = petition.asking();
     let present = page.ratified(&asking.owner).0.into_vec();
-    match PetitionText::parse(asking).edit {
+    match petition.message().edit {
         Some(edit) => edit.apply(&asking.sets, &present) == present,
         None => asking.sets == present,
     }

@@ -6,10 +6,7 @@ use djdns_api::zone_sender::ZoneSenderStatus;
 use djdns_base::key::PublicKey;
 use djdns_governance::{
     Governance,
-    petition::{
-        inbox::{Row, Verdict},
-        request::is_zone_file_message,
-    },
+    petition::inbox::{Row, Verdict},
 };
 use djdns_sync::petition_stages::PetitionStage;
 
@@ -22,7 +19,7 @@ pub fn last_granted_author<'r>(
 ) -> Option<PublicKey> {
     let is_granted = |row: &&Row| {
         let Some(Verdict::TakenUp(operation)) = &row.verdict else { return false };
-        is_zone_file_message(&row.petition.asking().words)
+        row.petition.message().is_zone_file
             && taken_up::operation_stage(page, &row.petition, operation) >= PetitionStage::Accepted
     };
 
@@ -30,15 +27,11 @@ pub fn last_granted_author<'r>(
     Some(newest.petition.author())
 }
 
-/// How the author of a request with this message stands to [`last_granted_author`]. `None` unless the request is a zone file.
-pub fn classify_sender(
-    message: &str,
-    author: PublicKey,
-    job: Option<PublicKey>,
-) -> Option<ZoneSenderStatus> {
-    is_zone_file_message(message).then_some(match job {
+/// How the author of a zone file stands to [`last_granted_author`].
+pub fn classify_sender(author: PublicKey, job: Option<PublicKey>) -> ZoneSenderStatus {
+    match job {
         Some(job) if job == author => ZoneSenderStatus::Usual,
         Some(job) => ZoneSenderStatus::InsteadOf(job),
         None => ZoneSenderStatus::First,
-    })
+    }
 }

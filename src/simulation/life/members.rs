@@ -9,7 +9,6 @@ use djdns_governance::{
     ballot::Choice,
     operation::{Change, Operation, Register, RosterChange, SetRoster},
     presence::Presence,
-    speakers::OLD_NODE_LOST,
     statement::{Body, Statement},
 };
 use djdns_node::Node;
@@ -128,12 +127,12 @@ impl ClubSimulation<'_> {
     ) -> Result<bool, RunFailure> {
         let machine = &self.world.members[self.people[person].machine];
         let node = machine.key.raw();
-        let mut beacons: Vec<String> = machine.beacon().iter().map(Beacon::to_string).collect();
-        beacons.extend(is_old_lost.then(|| OLD_NODE_LOST.to_owned()));
+        let beacons: Vec<String> = machine.beacon().iter().map(Beacon::to_string).collect();
 
         self.change_presence(person, &|presence| {
             presence.node = vec![node];
             presence.beacons.clone_from(&beacons);
+            presence.set_old_node_lost(is_old_lost);
         })
     }
 

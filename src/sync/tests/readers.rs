@@ -162,7 +162,7 @@ fn a_host_name_is_resolved_for_each_call() {
     let id = lone.page();
     let mut presence = Presence::new(person(0).public().raw(), 1);
     presence.node = vec![host.key().raw()];
-    presence.beacons = vec!["host:home.example:31415".to_owned()];
+    presence.set_addresses(&[djdns_governance::presence::host_address(&"home.example", 31415)]);
     lone.house.shelf.say(&Statement::sign(&id, Body::Presence(presence), &person(0)).unwrap());
     lone.input(Input::Changed { page: id });
     lone.house

@@ -1,7 +1,15 @@
 //! Requests between daemons: their delivery, the news of the decision, and what approving them changes.
 
-use djdns_governance::limits::REASON_BYTES_MAX;
+use djdns_api::control::calls::SendRequest;
+use djdns_base::{id::Id, key::SecretKey};
+use djdns_governance::petition::{Petition, PetitionBody};
 use djdns_os::clock;
+use djdns_page::{
+    entry::{Rdata, RecordSet},
+    name::{Name, Owner},
+    record::RecordType,
+    zonefile::TTL_DEFAULT,
+};
 
 use super::{Node, ZONE, back_off};
 
@@ -29,6 +37,28 @@ impl Node {
         let mut words = vec!["request", "ourclub"];
         words.extend(change.split(' ').chain(["--words", message, "--as", key]));
         self.types(&words).trim().to_owned()
+    }
+
+    /// Requests these records for `shop` as version 0.3 did, which stated no edit.
+    fn requests_without_edit(&self, author: u8, rtype: RecordType, data: &[u8]) -> String {
+        let page = self.types(&["page", "show", "ourclub", "--json"]);
+        let page: serde_json::Value = serde_json::from_str(&page).expect("JSON");
+        let page = page["page_id"].as_str().and_then(Id::from_hex).expect("an id");
+
+        let key = SecretKey::from_seed(&[author; 32]);
+        let club = Name::parse("ourclub").expect("a name");
+        let asking = PetitionBody {
+            author: key.public().raw(),
+            owner: Owner::parse("shop", &club).expect("a name"),
+            sets: vec![RecordSet { rtype, ttl: TTL_DEFAULT, rdata: vec![Rdata(data.into())] }],
+            created: clock::now(),
+            words: String::new(),
+        };
+        let petition = Petition::sign(&page, &asking, &key).expect("a petition");
+
+        let parts = vec![Rdata(petition.bytes().into())];
+        self.daemon.as_ref().expect("it runs").call(&SendRequest { parts }).expect("it is taken");
+        petition.id().to_string()
     }
 
     fn approves(&self, petition: &str) {
@@ -69,14 +99,9 @@ fn petitions_for_one_name_add_up() {
 #[test]
 fn history_shows_what_a_petition_without_edit_changes() {
     let (one, two) = hosts();
-    // This message leaves no room for the edit.
-    let message = "x".repeat(REASON_BYTES_MAX);
-    let changes = [
-        ("zoe", "set shop A 192.0.2.7"),
-        ("max", "set shop TXT hello"),
-        ("eve", "set shop A 192.0.2.8"),
-    ];
-    let [first, text, rival] = changes.map(|(key, change)| one.requests_as(key, change, &message));
+    let first = one.requests_without_edit(1, RecordType::A, &[192, 0, 2, 7]);
+    let text = one.requests_without_edit(2, RecordType::TXT, b"\x05hello");
+    let rival = one.requests_without_edit(3, RecordType::A, &[192, 0, 2, 8]);
     [&first, &text, &rival].iter().for_each(|id| two.says(&["requests", "ourclub"], &id[..8]));
     // Logs have times in seconds.
     let (received, begun) = (clock::now(), clock::ticks());
@@ -89,7 +114,7 @@ fn history_shows_what_a_petition_without_edit_changes() {
     assert!(said.expect_err("it is refused").contains("may have changed since"));
     assert_eq!(one.shop(), ["192.0.2.7", "\"hello\""]);
     [&one, &two].iter().for_each(|node| node.says(&["status"], "1 request waits"));
-    one.approves(&one.requests("delete shop A", &message));
+    one.approves(&one.requests_without_edit(1, RecordType::TXT, b"\x05hello"));
     assert_eq!(one.shop(), ["\"hello\""]);
 }
 

@@ -2,8 +2,8 @@
 
 use djdns_base::{key::PublicKey, util::plural::singular_or_plural};
 use djdns_governance::{
-    corrections::REPLACED_REASON,
     owners::{OwnerRecord, owned_name_for_record},
+    reason::Purpose,
 };
 use djdns_page::{entry::RecordSets, name::Name};
 
@@ -55,7 +55,7 @@ fn describe_objection(page: &Name, objection: &RequestObjection) -> DescriptionN
         Some(owner) => words![" for ", domain_name_part(page, owner)],
         None => words![" to join"],
     };
-    let end = if refused_by == requester && reason == REPLACED_REASON {
+    let end = if refused_by == requester && reason.has_purpose(Purpose::Replacement) {
         words![" was replaced by a later change."]
     } else if refused_by == requester {
         words![" was withdrawn."]
@@ -64,7 +64,7 @@ fn describe_objection(page: &Name, objection: &RequestObjection) -> DescriptionN
             " was refused by ",
             SentencePart::for_person(*refused_by),
             ": ",
-            quote_user_text(reason)
+            quote_user_text(&reason.words)
         ]
     };
 

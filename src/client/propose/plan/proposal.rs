@@ -26,10 +26,10 @@ use djdns_base::{
 };
 use djdns_governance::{
     ballot::Choice,
-    corrections::{REPLACED_REASON, addition_reason, coauthor_reason, import_reason, is_import},
     limits::BATCH_ROWS_MAX,
     operation::{Change, SetEntry, Track},
     owners::owned_name_for_record,
+    reason::{Purpose, Reason},
     statement::Statement,
 };
 use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
@@ -263,15 +263,15 @@ impl ProposalBuilder<'_> {
             targets.clone_from(&batch.batches);
         }
 
-        if let Some(mut reason) = self.plan.options.approval_reason() {
+        if let Some(mut reason) = self.plan.approval_reason() {
             if self.plan.options.reason.is_none() {
-                work.earlier_reason().clone_into(&mut reason);
+                work.earlier_reason().clone_into(&mut reason.words);
             }
             // Her next zone file replaces a corrected import too.
-            if kept > 0 && !is_import(&reason) && work.rest.iter().any(|part| part.is_imported) {
-                reason = import_reason(&reason);
-            } else if kept == 0 {
-                reason = addition_reason(&reason, work.added_types());
+            if kept > 0 {
+                reason.marks.is_import |= work.rest.iter().any(|part| part.is_imported);
+            } else {
+                reason.marks.added_types = work.added_types().to_vec();
             }
 
             let mut draft = work.draft.clone();
@@ -351,7 +351,7 @@ impl ProposalBuilder<'_> {
             self.key,
             client.call(call)?,
             Choice::Withdraw,
-            REPLACED_REASON,
+            &Reason::for_purpose(Purpose::Replacement),
         )?;
         if let Some(last) = ballots.last().and_then(Statement::as_ballot) {
             draft.sequence = last.sequence.saturating_add(1);
@@ -367,23 +367,24 @@ impl ProposalBuilder<'_> {
         targets: &[Id],
     ) -> Result<()> {
         let page = &self.plan.page.selector;
-        let approval = self.plan.options.approval_reason();
+        let approval = self.plan.approval_reason();
 
-        match (self.form, work.open.first(), &approval) {
-            (SingleOrBatch::Single, Some((step, id)), _) => {
+        match (self.form, work.open.first(), approval) {
+            (SingleOrBatch::Single, Some((step, id)), approval) => {
                 let added = work.added_types();
                 open_already::approve_equal_proposal(
                     client,
                     page,
                     self.key,
-                    approval.as_deref(),
+                    approval,
                     added,
                     step.has_stale_mark,
                     *id,
                 )
             }
-            (SingleOrBatch::Batch, _, Some(reason)) if !targets.is_empty() => {
-                client.approve_by_ids(page, targets, &coauthor_reason(reason), self.key)
+            (SingleOrBatch::Batch, _, Some(mut reason)) if !targets.is_empty() => {
+                reason.marks.is_coauthor = true;
+                client.approve_by_ids(page, targets, &reason, self.key)
             }
             _ => Ok(()),
         }

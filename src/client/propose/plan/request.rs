@@ -17,12 +17,12 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
-    corrections::REPLACED_REASON,
-    limits::REASON_BYTES_MAX,
     petition::{
         edit::Edit,
-        request::{PARTS_MAX, RequestedEntry, is_zone_file_message},
+        message::RequestMessage,
+        request::{PARTS_MAX, RequestedEntry},
     },
+    reason::{Purpose, Reason},
 };
 use djdns_os::clock;
 use djdns_page::{
@@ -36,9 +36,6 @@ use crate::{
     Client, ClientError, NoteKind, Petition, Result,
     propose::{entry, entry::EntryRecordSets},
 };
-
-/// The bytes of an earlier message that a later request keeps. The rest of its words is for its part and its edit.
-const EARLIER_MESSAGE_BYTES_MAX: usize = REASON_BYTES_MAX - 200;
 
 /// The requested change of one name.
 pub struct RequestEdit<'e> {
@@ -227,7 +224,7 @@ impl<'a> PendingRequests<'a> {
         for (part, petition) in report.parts.iter().zip(&signed) {
             let asking = petition.asking();
             let served = self.served_records(&asking.owner);
-            let edit = Edit::split_from_message(asking).1;
+            let edit = petition.message().edit;
             let edit = edit.unwrap_or_else(|| Edit::from_diff(served, &asking.sets, false));
 
             if !part.is_granted() && edit.apply(&asking.sets, served) != served {
@@ -304,7 +301,7 @@ impl<'a> PendingRequests<'a> {
                 }
             }
             if !parts.is_empty() {
-                requests.push((truncate_earlier_message(&request.report), parts));
+                requests.push((request.report.message.clone(), parts));
             }
         }
         requests
@@ -325,7 +322,7 @@ impl<'a> PendingRequests<'a> {
     fn choose_message(&self, message: &str) -> String {
         let latest = self.earlier.iter().rfind(|request| !request.report.message.is_empty());
         match latest {
-            Some(request) if message.is_empty() => truncate_earlier_message(&request.report),
+            Some(request) if message.is_empty() => request.report.message.clone(),
             _ => message.to_owned(),
         }
     }
@@ -341,7 +338,8 @@ impl<'a> PendingRequests<'a> {
         // An invalid request must not cost the author her earlier request.
         let mut signed = Vec::new();
         for (message, wanted) in requests {
-            let petitions = client.sign_request(&self.draft, key, message, wanted)?;
+            let petitions =
+                client.sign_request(&self.draft, key, &RequestMessage::new(message), wanted)?;
             if let Some(petition) = petitions.first() {
                 self.draft.newest = Timestamp(petition.asking().created);
             }
@@ -349,10 +347,14 @@ impl<'a> PendingRequests<'a> {
         }
 
         // The withdrawals come first, because an inbox holds only a few waiting requests of one key.
-        let reason = if signed.is_empty() { "" } else { REPLACED_REASON };
+        let reason = if signed.is_empty() {
+            Reason::default()
+        } else {
+            Reason::for_purpose(Purpose::Replacement)
+        };
         let mut result = Err(ClientError::UnexpectedResponse);
         for request in &self.earlier {
-            result = Ok(client.withdraw_request_with_key(&request.report, key, reason)?);
+            result = Ok(client.withdraw_request_with_key(&request.report, key, &reason)?);
         }
 
         let withdrawn: Vec<Id> = self.earlier.iter().map(|request| request.report.id).collect();
@@ -377,7 +379,7 @@ impl<'a> PendingRequests<'a> {
 /// Whether a request of this author may still be granted as a whole. A job's request is replaced only by its next file.
 fn is_replaceable_request(request: &Petition, plan: &EditPlan, key: PublicKey) -> bool {
     let is_own = request.page_id == plan.page.id && request.author == key;
-    let is_for_records = request.joins_as.is_none() && !is_zone_file_message(&request.message);
+    let is_for_records = request.joins_as.is_none() && !request.is_zone_file;
 
     // A request whose vote is unknown here may have been decided long ago.
     let is_undecided = match request.proposal {
@@ -407,8 +409,4 @@ fn draft_for_all_names(
         draft.newest = draft.newest.max(more.newest);
     }
     Ok(draft)
-}
-
-fn truncate_earlier_message(request: &Petition) -> String {
-    request.message[..request.message.floor_char_boundary(EARLIER_MESSAGE_BYTES_MAX)].to_owned()
 }

@@ -36,8 +36,8 @@ pub(super) fn find_notable_operations(node: &Node, page: &Governance) -> HashMap
             notable.insert(statement.id(), statement);
             return;
         };
-        if let Some((RequestCitation { from_owner: Some(true), requester, .. }, _)) =
-            RequestCitation::parse_ballot_reason(&ballot.reason)
+        if let Some(RequestCitation { from_owner: Some(true), requester, .. }) =
+            statement.reason().marks.citation
         {
             of_owners.extend(ballot.rows.iter().map(|(operation, _)| (*operation, requester)));
         }

@@ -10,9 +10,9 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_dns::MissingPage;
-use djdns_governance::petition::{
-    Petition, PetitionRefusal, Refusal,
-    request::{PetitionGroup, PetitionText},
+use djdns_governance::{
+    petition::{Petition, PetitionRefusal, Refusal, request::PetitionGroup},
+    reason::Purpose,
 };
 use djdns_node::{
     Node, Progress,
@@ -119,9 +119,10 @@ fn report_sent_part(copy: &LightCopy, row: &SentPetition, now: Timestamp) -> Rep
     let asking = petition.asking();
     let progress = sent_progress(row, &fate);
     let id = petition.id();
-    let words = PetitionText::parse(asking);
+    let message = petition.message();
+    let reason = progress.refusal.map_or_default(Refusal::reason);
     let before = copy.sets(&asking.owner).unwrap_or_default();
-    let entry = entry_change_for_display(&copy.name, petition, words.edit.as_ref(), before);
+    let entry = entry_change_for_display(&copy.name, petition, message.edit.as_ref(), before);
     let purpose = PetitionPurpose::Records(OperationSubject::of_entry(&entry));
     let link = super::newly_linked_page(&entry);
     let lines =
@@ -135,7 +136,7 @@ fn report_sent_part(copy: &LightCopy, row: &SentPetition, now: Timestamp) -> Rep
         purpose,
         lines,
         link,
-        message: words.message.to_owned(),
+        message: message.words,
         joins_as: None,
         created: Timestamp(asking.created),
         received: progress.received,
@@ -144,12 +145,14 @@ fn report_sent_part(copy: &LightCopy, row: &SentPetition, now: Timestamp) -> Rep
         proposal_state: super::state_claimed_by_hosts(row),
         final_from: None,
         refused_by: progress.refusal.map(Refusal::author),
-        reason: progress.refusal.map_or("", Refusal::words).to_owned(),
+        reason: reason.shown(),
         expires_at: progress.expires,
         expires_in: progress.expires.since(now),
         origin: progress.origin,
         responses: progress.responses,
         parts: vec![RequestPart::new(id, asking.owner.clone())],
+        is_zone_file: message.is_zone_file,
+        is_withdrawn_for_later: reason.has_purpose(Purpose::Replacement),
         is_whole: true,
         standing: None,
         related: Vec::new(),

@@ -212,6 +212,7 @@ fn a_citation_takes_up_a_request_on_any_host() {
     use djdns_governance::{
         operation::{Register, SetEntry},
         petition::citation::RequestCitation,
+        reason::Reason,
     };
     use djdns_node::petitions::polls;
     use djdns_page::entry::RecordSet;
@@ -243,7 +244,8 @@ fn a_citation_takes_up_a_request_on_any_host() {
     let operation = Operation { author: key(1).public().raw(), slot: 0, base: page, change };
     let operation = Statement::sign(&page, Body::Operation(operation), &key(1)).unwrap();
     let rows = vec![(operation.id(), Choice::Approve)];
-    let reason = RequestCitation::from_petition(&asked).format_ballot_reason("");
+    let reason =
+        Reason::default().with_citation(RequestCitation::from_petition(&asked)).write().unwrap();
     let ballot = Ballot { voter: key(1).public().raw(), sequence: 1, rows, reason };
     let ballot = Statement::sign(&page, Body::Ballot(ballot), &key(1)).unwrap();
     host.submit(&[operation, ballot]).unwrap();

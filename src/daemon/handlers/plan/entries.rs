@@ -2,19 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use djdns_api::{
-    plan::{EntryDraft, RetainedOperation},
-    undo::strip_undo_mark,
-};
+use djdns_api::plan::{EntryDraft, RetainedOperation};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
-    BlockingOperation, Governance, Proposal, State, agenda,
-    agenda::AgendaItem,
-    ballot::{Choice, strip_reason_marks},
-    corrections::{added_types, is_import},
-    operation::Register,
-    petition::citation::RequestCitation,
-    statement::Statement,
+    BlockingOperation, Governance, Proposal, State, agenda, agenda::AgendaItem, ballot::Choice,
+    operation::Register, reason::Reason, statement::Statement,
 };
 use djdns_node::Node;
 use djdns_page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType};
@@ -62,7 +54,8 @@ pub(super) fn draft_entry(
             after.as_slice(),
         );
 
-        draft.is_imported |= is_import(author_vote_reason(proposal, &author));
+        let reason = author_vote_reason(proposal, &author);
+        draft.is_imported |= reason.marks.is_import;
 
         if !can_take_effect(page, proposal) || stranded.contains(&id) {
             draft.failed.push((id, delta));
@@ -80,9 +73,8 @@ pub(super) fn draft_entry(
         draft.complete = (is_own && parent == draft.version && merged == *after).then_some(id);
         draft.pending = Some(merged.into_vec());
         draft.included.push(id);
-        draft.added_types.extend(added_types(author_vote_reason(proposal, &author)));
-        let reason = strip_reason_marks(author_vote_reason(proposal, &author));
-        strip_undo_mark(reason).clone_into(&mut draft.reason);
+        draft.added_types.extend(reason.marks.added_types);
+        draft.reason = reason.words;
     }
     draft
 }
@@ -134,8 +126,9 @@ pub(super) fn find_types_added_by(
         None => BTreeSet::from([id]),
     };
 
-    let votes =
-        read_last_votes(node, page, author, &operations, |ballot, _| added_types(&ballot.reason));
+    let votes = read_last_votes(node, page, author, &operations, |ballot, _| {
+        Reason::read(&ballot.reason).marks.added_types
+    });
     let mut types: Vec<RecordType> = votes.into_values().flatten().collect();
     types.sort_compact();
     types.dedup();
@@ -163,7 +156,7 @@ pub(super) fn find_remaining_batch_parts(
                 rest.push(RetainedOperation {
                     id,
                     removal: find_removed_name(page, operation),
-                    is_imported: is_import(author_vote_reason(operation, author)),
+                    is_imported: author_vote_reason(operation, author).marks.is_import,
                 });
             }
         }
@@ -196,14 +189,13 @@ fn author_approval_sequence(
     let ballot = cast.ballot.as_ballot()?;
 
     // An operation that takes up a request is the requester's change.
-    let is_own = RequestCitation::parse_ballot_reason(&ballot.reason).is_none();
+    let is_own = cast.ballot.reason().marks.citation.is_none();
     (is_own && page.state(proposal) != State::Ratified).then_some(ballot.sequence)
 }
 
 /// The reason of an author's vote, with its marks.
-pub(super) fn author_vote_reason<'p>(proposal: &'p Proposal, author: &PublicKey) -> &'p str {
-    let ballot = proposal.vote_by(author).and_then(|cast| cast.ballot.as_ballot());
-    ballot.map_or("", |ballot| &ballot.reason)
+pub(super) fn author_vote_reason(proposal: &Proposal, author: &PublicKey) -> Reason {
+    proposal.vote_by(author).map_or_default(|cast| cast.ballot.reason())
 }
 
 fn can_take_effect(page: &Governance, proposal: &Proposal) -> bool {

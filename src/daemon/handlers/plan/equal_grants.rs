@@ -40,7 +40,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Propose
 
     let mut grants: Vec<ProposedGrant<'p>> = Vec::new();
     for proposal in own {
-        let Some((citation, reason)) = proposal.author_citation() else { continue };
+        let Some(citation) = proposal.author_citation() else { continue };
         if citation.by_rule || proposal.sets().is_none() || page.state(proposal) == State::Ratified
         {
             continue;
@@ -50,7 +50,7 @@ fn contested_grants<'p>(page: &'p Governance, author: &PublicKey) -> Vec<Propose
             Some(grant) => grant.operations.push(proposal),
             None => grants.push(ProposedGrant {
                 request: citation.request,
-                reason: reason.to_owned(),
+                reason: proposal.author_reason().words,
                 operations: vec![proposal],
             }),
         }
@@ -124,7 +124,7 @@ fn equal_operations<'p>(
             if is_approved
                 && other.statement().author() != voter
                 && other.operation().change == own.operation().change
-                && other.author_citation().is_some_and(|(cited, _)| cited.request == grant.request)
+                && other.author_citation().is_some_and(|cited| cited.request == grant.request)
             {
                 equal.push(other);
             }

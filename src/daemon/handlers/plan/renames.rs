@@ -2,7 +2,7 @@
 
 use djdns_base::key::PublicKey;
 use djdns_governance::{
-    Governance, Proposal, agenda, agenda::AgendaItem, corrections::is_import, operation::Register,
+    Governance, Proposal, agenda, agenda::AgendaItem, operation::Register,
     owners::owned_name_for_record,
 };
 use djdns_page::{
@@ -27,7 +27,7 @@ pub(super) fn find_open_rename(
     let group = ChangeGroup {
         page: page.page().name(),
         changes: wanted.filter_map(|part| to_entry_change(page, part)).collect(),
-        is_import: is_import(author_vote_reason(operation, author)),
+        is_import: author_vote_reason(operation, author).marks.is_import,
     };
     group.find_rename(owner, &|owner| list_proposed_versions(page, author, owner))
 }

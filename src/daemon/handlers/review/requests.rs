@@ -20,7 +20,7 @@ use djdns_governance::{
         citation::RequestCitation,
         inbox::{Row, Verdict},
         request,
-        request::{PARTS_MAX, PetitionGroup, PetitionText, RequestKey},
+        request::{PARTS_MAX, PetitionGroup, RequestKey},
     },
     statement::Statement,
 };
@@ -125,7 +125,8 @@ impl InboxRequests {
 
 fn apply_petition(petition: &Petition, present: &[RecordSet]) -> Vec<RecordSet> {
     let asking = petition.asking();
-    PetitionText::parse(asking)
+    petition
+        .message()
         .edit
         .map_or_else(|| asking.sets.clone(), |edit| edit.apply(&asking.sets, present))
 }
@@ -164,7 +165,7 @@ impl ChangeDescriber<'_> {
         let mut members: Option<HashSet<&Id>> = None;
         for statement in ballots.iter().filter(|statement| read.insert(statement.id())) {
             let Some(ballot) = statement.as_ballot() else { continue };
-            let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason) else {
+            let Some(citation) = statement.reason().marks.citation else {
                 continue;
             };
             if citation.by_rule && !all.by_rule.contains(&ballot.voter) {
@@ -236,7 +237,7 @@ impl ChangeDescriber<'_> {
                 requester: petition.author().raw(),
                 name: (!petition.has_joining_form()).then_some(name),
                 refused_by: refusal.author().raw(),
-                reason: refusal.words().to_owned(),
+                reason: refusal.reason(),
             }
         });
         described.take(REVIEW_REQUESTS_MAX).collect()
@@ -324,13 +325,24 @@ impl ChangeDescriber<'_> {
                 && (from_owner != Some(true)
                     || changes.iter().chain(&entries(&rest)).any(is_newer_than_record));
             let is_true = first.author() == requester && (fits_link || fits_entries);
-            is_true.then(|| PetitionText::parse(first.asking()).message.to_owned())
+            is_true.then(|| first.message())
         });
         let claimed_by = if verified.is_some() { None } else { Some(voter?.raw()) };
-        let words = verified.unwrap_or(citation.words);
-        let zone_sender = zone_sender::classify_sender(&words, requester, held.job)
-            .filter(|_| tense == ChangeTense::Wants);
+        let (words, is_zone_file) = match verified {
+            Some(message) => (message.words, message.is_zone_file),
+            None => (citation.words, citation.is_zone_file),
+        };
+        let zone_sender = (is_zone_file && tense == ChangeTense::Wants)
+            .then(|| zone_sender::classify_sender(requester, held.job));
         let requester = requester.raw();
-        Some(RequestOrigin { requester, names, words, from_owner, claimed_by, zone_sender })
+        Some(RequestOrigin {
+            requester,
+            names,
+            words,
+            is_zone_file,
+            from_owner,
+            claimed_by,
+            zone_sender,
+        })
     }
 }

@@ -7,10 +7,7 @@ use djdns_api::{
     timeline::ProposedEntry,
 };
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::{
-    Governance, operation, operation::Register, petition::request::is_zone_file_message,
-    statement::Statement,
-};
+use djdns_governance::{Governance, operation, operation::Register, statement::Statement};
 
 use super::{
     ChangeDescriber,
@@ -108,8 +105,8 @@ fn candidate_from_proposal(
     }
 
     // An import is a batch, also if it changes one name.
-    let is_file = statement.as_batch().is_some()
-        || requests.iter().any(|request| is_zone_file_message(&request.words));
+    let is_file =
+        statement.as_batch().is_some() || requests.iter().any(|request| request.is_zone_file);
     CandidateChange { people, is_file, is_local: false, entries }
 }
 
@@ -130,8 +127,7 @@ fn candidate_from_request(
         return Ok(proposed);
     };
 
-    proposed.is_file =
-        change.diffs.len() > 1 || is_zone_file_message(&stored.petition.asking().words);
+    proposed.is_file = change.diffs.len() > 1 || stored.petition.message().is_zone_file;
     for diff in &change.diffs {
         let sets = diff.entry.after.as_slice().to_vec();
         let entry = ProposedEntry {

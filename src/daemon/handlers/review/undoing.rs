@@ -29,10 +29,7 @@ use djdns_base::{
     id::{Id, Kind},
     key::{PublicKey, RawKey},
 };
-use djdns_governance::{
-    Governance, operation::Change, owners, petition::citation::RequestCitation,
-    statement::Statement,
-};
+use djdns_governance::{Governance, operation::Change, owners, statement::Statement};
 use djdns_node::{
     Node,
     log::{
@@ -301,7 +298,7 @@ fn read_cited_requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicK
         if Kind::from_tag(record.kind) == Some(Kind::Ballot)
             && let Ok(statement) = Statement::reopen(&record.bytes)
             && let Some(ballot) = statement.as_ballot()
-            && let Some((citation, _)) = RequestCitation::parse_ballot_reason(&ballot.reason)
+            && let Some(citation) = statement.reason().marks.citation
         {
             for (operation, _) in &ballot.rows {
                 requesters.insert((*operation, statement.author()), citation.requester);

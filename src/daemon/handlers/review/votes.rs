@@ -6,16 +6,14 @@ use djdns_api::{
     change::WithdrawalKind,
     limits::REVIEW_PEOPLE_MAX,
     review::{MissingApprovals, VoteSummary, Voter, VoterGroup},
-    undo::strip_undo_mark,
 };
 use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
     Cast, Governance, Proposal, State,
     ballot::Choice,
-    corrections::REPLACED_REASON,
     limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS},
     operation::Track,
-    petition::citation::RequestCitation,
+    reason::Purpose,
     statement::Statement,
     tally::Tally,
 };
@@ -143,17 +141,15 @@ fn list_voters_with_choice(
 
 /// The reason of a ballot, without the citation of a request.
 pub(super) fn reason_without_citation(ballot: &Statement) -> String {
-    ballot
-        .as_ballot()
-        .map_or("", |ballot| strip_undo_mark(RequestCitation::strip_from_reason(&ballot.reason)))
-        .to_owned()
+    ballot.reason().quote()
 }
 
 /// What an author means by the ballot with which she withdraws or rejects her proposal.
 pub(super) fn classify_withdrawal(ballot: &Statement) -> WithdrawalKind {
-    match ballot.as_ballot() {
-        Some(ballot) if ballot.reason == REPLACED_REASON => WithdrawalKind::Replaced,
-        _ => WithdrawalKind::TakenBack,
+    if ballot.reason().has_purpose(Purpose::Replacement) {
+        WithdrawalKind::Replaced
+    } else {
+        WithdrawalKind::TakenBack
     }
 }
 

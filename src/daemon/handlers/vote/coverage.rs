@@ -11,8 +11,8 @@ use djdns_base::{
     key::{PublicKey, RawKey},
 };
 use djdns_governance::{
-    Governance, Proposal, agenda, agenda::AgendaItem, ballot::Choice, corrections::lasting_marks,
-    operation::Change, owners::owned_name_for_record, statement::Statement,
+    Governance, Proposal, agenda, agenda::AgendaItem, ballot::Choice, operation::Change,
+    owners::owned_name_for_record, reason::ReasonMarks, statement::Statement,
 };
 use djdns_node::{
     Node, log::versions::EntryVersionLog, petitions::inbox::objections::is_outdated_grant,
@@ -30,7 +30,7 @@ pub(super) struct VoteCoverage {
     pub own_corrections: Vec<(Id, Id)>,
     pub replacements: Vec<BatchReplacement>,
     pub dropped: Vec<Id>,
-    pub marks: BTreeMap<String, Vec<Id>>,
+    pub marks: Vec<(ReasonMarks, Vec<Id>)>,
 }
 
 impl VoteCoverage {
@@ -149,8 +149,10 @@ impl VoteCoverage {
         }
 
         for id in operations {
-            if let Some(marks) = approval_reason(page, &id, voter).and_then(lasting_marks) {
-                self.marks.entry(marks.to_owned()).or_default().push(id);
+            let Some(marks) = find_lasting_marks(page, &id, voter) else { continue };
+            match self.marks.iter_mut().find(|(other, _)| *other == marks) {
+                Some((_, marked)) => marked.push(id),
+                None => self.marks.push((marks, vec![id])),
             }
         }
     }
@@ -187,11 +189,10 @@ impl CoveredOperations {
     }
 }
 
-/// The reason with which a voter approves an open operation, with its marks.
-fn approval_reason<'p>(page: &'p Governance, operation: &Id, voter: RawKey) -> Option<&'p str> {
+/// The marks with which a voter approves an open operation, and which her next approval repeats.
+fn find_lasting_marks(page: &Governance, operation: &Id, voter: RawKey) -> Option<ReasonMarks> {
     let (_, cast) = page.proposal(operation)?.cast().find(|(key, _)| key.raw() == voter)?;
-    let ballot = cast.ballot.as_ballot()?;
-    (cast.choice == Choice::Approve).then_some(ballot.reason.as_str())
+    cast.ballot.reason().marks.carry_over().filter(|_| cast.choice == Choice::Approve)
 }
 
 /// The operations that its author has dropped from a batch that she has kept, and the other open operations of that batch.

@@ -1,7 +1,6 @@
 //! Tests of the nodes that replace a lost node with half of the power (S5).
 
 use djdns_api::problem::{InternalProblem, stop::PageStall};
-use djdns_governance::speakers::OLD_NODE_LOST;
 use djdns_store::backup::mark_restored;
 
 use super::{network::TestNetwork, *};
@@ -115,7 +114,7 @@ impl Club {
     fn move_seat(&self, who: u8, to: usize) {
         let mut presence = Presence::new(key(who).public().raw(), BEGIN + 1);
         presence.node = vec![self.home(to).node.key().raw()];
-        presence.beacons = vec![OLD_NODE_LOST.to_owned()];
+        presence.set_old_node_lost(true);
         let statement = Statement::sign(&self.id, Body::Presence(presence), &key(who)).unwrap();
         self.home(CLEO).node.submit(&[statement]).unwrap();
     }

@@ -218,7 +218,9 @@ fn the_parts_of_a_request_count_once_for_a_key() {
         edit: Edit::from_diff(&[], &sets(n), false),
     };
     let wanted: Vec<_> = (0..6).map(wanted).collect();
-    let parts = |created| request::sign_petitions(&page(), &key(1), created, "", &wanted).unwrap();
+    let parts = |created| {
+        request::sign_petitions(&page(), &key(1), created, &Default::default(), &wanted).unwrap()
+    };
     let mut inbox = Inbox::default();
     for part in (START..START + 4).flat_map(parts) {
         assert_eq!(inbox.admit(part, from(1), false, START), Ok(vec![]));

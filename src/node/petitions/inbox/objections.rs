@@ -10,13 +10,13 @@ use djdns_api::failure::Failure;
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
     Governance, Proposal,
-    corrections::REPLACED_REASON,
     operation::Register,
     petition::{
         Petition, Refusal,
         citation::RequestCitation,
         inbox::{Fate, Inbox, Row, Verdict},
     },
+    reason::Purpose,
 };
 use djdns_sync::petition_stages::PetitionStage;
 
@@ -56,7 +56,7 @@ pub fn list_open(node: &Node, page: &Governance, now: Timestamp) -> Vec<Petition
 
 /// Whether an operation takes up only requests that their authors have replaced by later changes.
 pub fn is_outdated_grant(node: &Node, proposal: &Proposal) -> bool {
-    let Some((own, _)) = proposal.author_citation() else { return false };
+    let Some(own) = proposal.author_citation() else { return false };
     let page = proposal.statement().page();
     if !is_replaced(node, &page, &own) {
         return false;
@@ -74,7 +74,8 @@ pub fn is_replaced(node: &Node, page: &Id, citation: &RequestCitation) -> bool {
         let refusal = inbox.overruled_refusal(&citation.request);
         let refusal = refusal.or_else(|| inbox.row(&citation.request)?.refusal());
         Ok(refusal.is_some_and(|refusal| {
-            refusal.author() == citation.requester && refusal.words() == REPLACED_REASON
+            refusal.author() == citation.requester
+                && refusal.reason().has_purpose(Purpose::Replacement)
         }))
     });
     found.unwrap_or(false)

@@ -11,7 +11,7 @@ use djdns_governance::{
     history::Outcome,
     limits::SOFT_CHAIN_MAX,
     operation::{Change, Operation, Register, RosterChange},
-    petition::citation::RequestCitation,
+    reason::Reason,
     statement::Statement,
 };
 use djdns_node::{
@@ -133,7 +133,7 @@ impl ProposalHistory<'_> {
         let grants = votes.iter().filter(|(_, vote)| vote.cites_request).map(|(id, _)| *id);
         let citations =
             read_last_votes(self.node, &page, author, &grants.collect(), |ballot, _| {
-                Some(RequestCitation::parse_ballot_reason(&ballot.reason)?.0)
+                Reason::read(&ballot.reason).marks.citation
             });
 
         let is_replaced = |citation| objections::is_replaced(self.node, &page, &citation);

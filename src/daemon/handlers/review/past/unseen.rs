@@ -6,7 +6,7 @@ use djdns_api::{
     timeline::{SeenHeight, UnseenChanges},
 };
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::{Governance, ballot::Choice, petition::citation::RequestCitation};
+use djdns_governance::{Governance, ballot::Choice};
 
 use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
 use crate::{
@@ -150,9 +150,7 @@ impl ReadingMember<'_> {
 
         let is_update = |operation: &Id| {
             let approvals = tail.find_approvals(std::slice::from_ref(operation), &author);
-            let mut reasons = approvals.iter().filter_map(|ballot| ballot.as_ballot());
-            let Some((citation, _)) =
-                reasons.find_map(|ballot| RequestCitation::parse_ballot_reason(&ballot.reason))
+            let Some(citation) = approvals.iter().find_map(|ballot| ballot.reason().marks.citation)
             else {
                 return false;
             };
