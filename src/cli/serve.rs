@@ -254,9 +254,14 @@ impl ServeCommand {
             return self.serve_unless_running(context);
         };
         log_output::redirect_to_file(log);
-        let result = self
-            .serve_unless_running(context)
-            .inspect_err(|error| tracing::error!("{}{error}", background::START_FAILED_LOG_PREFIX));
+        let result = self.serve_unless_running(context);
+        if let Err(error) = &result {
+            tracing::error!("the daemon has failed: {error}");
+            // The command that has asked launchd for this daemon waits for the file. Without it, that command names the log.
+            if let Some(file) = autostart::launch_agent_failure_file() {
+                let _ = std::fs::write(file, error.to_string());
+            }
+        }
         log_output::flush();
         result
     }

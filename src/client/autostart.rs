@@ -17,7 +17,7 @@ use djdns_os::{
 
 use super::{
     Client, ClientError, Result, background,
-    background::{START_FAILED_LOG_PREFIX, start_failed_error},
+    background::start_failed_error,
     location::{LocationSource, service_dir},
 };
 
@@ -50,13 +50,16 @@ impl Client {
 
         // The daemon needs the lock of the data directory.
         self.disconnect();
-        let log_start = read_launch_agent_log().len();
+        // The cause of an earlier failure must not be taken for this start's.
+        if let Some(file) = autostart::launch_agent_failure_file() {
+            let _ = fs::remove_file(file);
+        }
         let entry = self
             .enable_login_entry(AutostartProgram::Daemon, &command, true)
             .map_err(start_failed_error)?;
 
         if entry.start == StartOutcome::Begun {
-            self.wait_for_managed_daemon(&entry.file, log_start)?;
+            self.wait_for_managed_daemon(&entry.file)?;
         } else {
             // If systemd has failed, this start shows why.
             let command = autostart::detached(&command).map_err(start_failed_error)?;
@@ -76,13 +79,13 @@ impl Client {
         Ok(StartedDaemon { file: entry.file, disable_command: entry.disable_command })
     }
 
-    /// Waits for the daemon that a service manager starts. launchd reports no failure, so the log after `log_start` is watched.
-    fn wait_for_managed_daemon(&mut self, entry: &Path, log_start: usize) -> Result<()> {
+    /// Waits for the daemon that a service manager starts. launchd reports no failure, so the daemon leaves its cause in a file.
+    fn wait_for_managed_daemon(&mut self, entry: &Path) -> Result<()> {
         for _ in 0..START_POLLS {
             if self.daemon_runs()? {
                 return Ok(());
             }
-            if let Some(cause) = find_logged_failure(&read_launch_agent_log(), log_start) {
+            if let Some(cause) = read_launch_agent_failure() {
                 return Err(start_failed_error(cause));
             }
             clock::pause(START_POLL_INTERVAL);
@@ -285,15 +288,12 @@ fn login_setup_error(cause: impl Display) -> ClientError {
     ClientError::refused(format!("cannot set up the start at login\nCause: {cause}"))
 }
 
-/// The log of the daemon's launch agent on macOS. Elsewhere it is empty.
-fn read_launch_agent_log() -> Vec<u8> {
-    autostart::launch_agent_log().and_then(|log| fs::read(log).ok()).unwrap_or_default()
-}
-
-/// The failure that a daemon has logged after the first `start` bytes. A log that is shorter than that has been rotated.
-fn find_logged_failure(log: &[u8], start: usize) -> Option<String> {
-    let new = String::from_utf8_lossy(log.get(start..).unwrap_or(log));
-    new.lines().find_map(|line| Some(line.split_once(START_FAILED_LOG_PREFIX)?.1.to_owned()))
+/// Why the daemon's launch agent on macOS has failed, if it has.
+fn read_launch_agent_failure() -> Option<String> {
+    // An empty file is still being written.
+    fs::read_to_string(autostart::launch_agent_failure_file()?)
+        .ok()
+        .filter(|cause| !cause.is_empty())
 }
 
 pub(super) fn to_absolute_path(path: &Path) -> Result<String> {
@@ -301,19 +301,4 @@ pub(super) fn to_absolute_path(path: &Path) -> Result<String> {
     path.into_os_string().into_string().map_err(|_| {
         ClientError::refused("the path of djdns or of one of its files is not valid UTF-8")
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_new_failure_in_the_log_counts() {
-        let old = format!("ERROR {START_FAILED_LOG_PREFIX}old\n");
-        let log = format!("{old}WARN slow\nERROR {START_FAILED_LOG_PREFIX}new\n");
-
-        assert_eq!(find_logged_failure(old.as_bytes(), old.len()), None);
-        assert_eq!(find_logged_failure(log.as_bytes(), old.len()).unwrap(), "new");
-        assert_eq!(find_logged_failure(old.as_bytes(), log.len()).unwrap(), "old");
-    }
 }

@@ -19,9 +19,6 @@ use super::{
 /// Bytes of the daemon's standard error that are kept (choice: far more than a start writes).
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
-/// Precedes the cause in the log of a daemon that launchd has started. launchd keeps no message.
-pub const START_FAILED_LOG_PREFIX: &str = "the daemon has failed: ";
-
 pub(super) fn start_failed_error(cause: impl Display) -> ClientError {
     ActionError::DaemonNotStarted { cause: cause.to_string() }.into()
 }

@@ -206,7 +206,7 @@ pub use session::Client;
 pub use sign_options::{KeyRef, ProposeOptions, SignOptions};
 pub use status::{Status, UserStatus};
 pub(crate) use ui::ProgressReporter;
-pub use ui::{HASHING_TASK, NoteKind, Passphrase, Silent, Ui};
+pub use ui::{NoteKind, Passphrase, Silent, Ui};
 pub use vote::Tally;
 
 pub use crate::options::SystemOptions;

@@ -110,9 +110,6 @@ pub trait Ui: Send + Sync {
     fn progress_ended(&self) {}
 }
 
-/// The task of [`Ui::progress`] while the files of a site are read. The console shows it in its own words.
-pub const HASHING_TASK: &str = "hashing";
-
 /// The default [`Ui`]: shows nothing, confirms nothing and knows no passphrase.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]

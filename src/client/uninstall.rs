@@ -67,7 +67,9 @@ impl Client {
             greet_daemon_at(&data_dir).map(|_| item(InstalledItemKind::RunningDaemon, None)),
         );
         if let Some(log) = autostart::launch_agent_log() {
-            let files = [log.with_extension("old"), log].into_iter().filter(|file| file.is_file());
+            let files = [log.with_extension("old"), log].into_iter();
+            let files =
+                files.chain(autostart::launch_agent_failure_file()).filter(|file| file.is_file());
             items.extend(files.map(|file| item(InstalledItemKind::Log, Some(&file))));
         }
         items.extend(

@@ -1,6 +1,7 @@
 //! Error messages for configuration files, and parsers of addresses that use them.
 //!
-//! Messages of the TOML parser are rewritten in terms of the file.
+//! Messages of the TOML parser are rewritten in terms of the file. Of an error, toml and serde give only the place and an English
+//! sentence, so [`plain`] has to read that sentence. One that it does not know is shown as it is.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 

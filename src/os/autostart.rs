@@ -22,7 +22,9 @@ mod launch_agent;
 mod linux;
 mod run_key;
 
-pub use launch_agent::{LAUNCH_AGENT, is_launch_agent, launch_agent_log};
+pub use launch_agent::{
+    LAUNCH_AGENT, is_launch_agent, launch_agent_failure_file, launch_agent_log,
+};
 #[cfg(unix)]
 pub(super) use linux::desktop_command;
 pub use linux::unit_command;

@@ -16,6 +16,7 @@ use djdns_os::clock;
 use djdns_sync::{Input, parent_report::ParentReport};
 
 use super::{PeersContext, hooks, lock};
+use crate::log_limiter::Complaint;
 
 /// Handles the connections of the network.
 pub(crate) struct PeerConnectionHandler(pub(crate) Arc<PeersContext>);
@@ -145,8 +146,9 @@ impl ConnectionHandler for PeerConnectionHandler {
 
     fn misbehaved(&self, key: &PublicKey, what: Misbehaviour) {
         let is_timeout = what.is_timeout();
+        let count =
+            self.0.log_limiter.count_and_check(Complaint::Violation(std::mem::discriminant(&what)));
         let what = what.to_string();
-        let count = self.0.log_limiter.count_and_check(&what);
 
         if is_timeout {
             if let Some(count) = count {

@@ -99,6 +99,7 @@ mod web;
 
 use duplicate_key::DuplicateKeyDetector;
 pub use known_peers::load_address_book;
+pub use log_limiter::Complaint;
 use log_limiter::LogLimiter;
 use partings::DisconnectTimes;
 use queue::EngineQueue;
@@ -484,7 +485,7 @@ impl PeersContext {
                 facts.stuck.remove(&page);
             }),
             Event::Lied { peer, what } => {
-                if let Some(count) = self.log_limiter.count_and_check(&what) {
+                if let Some(count) = self.log_limiter.count_and_check(Complaint::FalseData) {
                     tracing::warn!(%peer, count, "peer sent provably false data: {what}");
                 }
                 let mut liars = lock(&self.liars);
@@ -493,7 +494,7 @@ impl PeersContext {
                 }
             }
             Event::LetGo { peer, why } => {
-                if let Some(count) = self.log_limiter.count_and_check(&why) {
+                if let Some(count) = self.log_limiter.count_and_check(Complaint::RefusedPeer) {
                     tracing::warn!(%peer, count, "peer is refused for a while: {why}");
                 }
             }

@@ -195,9 +195,8 @@ pub(crate) const PETITIONS_REST: Duration = Duration::from_millis(200);
 pub(crate) const PETITIONS_ASKING_REST: Duration = Duration::from_secs(1);
 
 /// Complaints about peers that are logged one by one, for each kind (choice: enough to see how it
-/// began); later ones only when their number is a power of two. And the number of kinds.
+/// began); later ones only when their number is a power of two.
 pub(crate) const COMPLAINTS_SAID: u64 = 20;
-pub(crate) const COMPLAINTS_KINDS_MAX: usize = 64;
 
 // Two nodes with one key.
 /// How long the signs of it count, and are reported (choice: the two disconnect each other twice a

@@ -2,27 +2,35 @@
 //!
 //! An attacker with many keys cannot fill the log.
 
-use std::{collections::BTreeMap, sync::Mutex};
+use std::{mem::Discriminant, sync::Mutex};
 
 use djdns_base::util::mutex::lock;
+use djdns_network::Misbehaviour;
 
-use crate::limits::{COMPLAINTS_KINDS_MAX, COMPLAINTS_SAID};
+use crate::limits::COMPLAINTS_SAID;
 
-/// The number of messages of each kind.
+/// What a log line complains of. Each kind is counted by itself, so that a flood of one hides no other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Complaint {
+    Violation(Discriminant<Misbehaviour>),
+    FalseData,
+    RefusedPeer,
+    /// The messages of a feature cannot be sent.
+    Unsent,
+}
+
+/// The number of complaints of each kind.
 #[derive(Debug, Default)]
-pub struct LogLimiter(Mutex<BTreeMap<String, u64>>);
-
-/// Letters at the beginning of a message that define its kind. Numbers, ids and names come later.
-const KIND_PREFIX_LETTERS: usize = 24;
+pub struct LogLimiter(Mutex<Vec<(Complaint, u64)>>);
 
 impl LogLimiter {
-    /// Counts a message. Returns the count if the message should be logged: the first few do, then
-    /// every power of two.
-    pub fn count_and_check(&self, what: &str) -> Option<u64> {
+    /// Counts a complaint. Returns the count if it should be logged: the first few are, then every power of two.
+    pub fn count_and_check(&self, complaint: Complaint) -> Option<u64> {
         let mut counts = lock(&self.0);
-        let kind: String = what.chars().take(KIND_PREFIX_LETTERS).collect();
-        let has_capacity = counts.len() < COMPLAINTS_KINDS_MAX || counts.contains_key(&kind);
-        let count = counts.entry(if has_capacity { kind } else { String::new() }).or_default();
+        let Some((_, count)) = counts.iter_mut().find(|(kind, _)| *kind == complaint) else {
+            counts.push((complaint, 1));
+            return Some(1);
+        };
         *count += 1;
         (*count <= COMPLAINTS_SAID || count.is_power_of_two()).then_some(*count)
     }
@@ -30,22 +38,22 @@ impl LogLimiter {
 
 #[cfg(test)]
 mod tests {
+    use std::mem::discriminant;
+
     use super::*;
 
     #[test]
-    fn few_of_a_million_messages_are_logged() {
+    fn few_of_a_million_complaints_are_logged() {
         let limiter = LogLimiter::default();
-        let logged =
-            (0..1_000_000).filter_map(|_| limiter.count_and_check("garbage")).collect::<Vec<_>>();
+        let count = |what| limiter.count_and_check(Complaint::Violation(discriminant(&what)));
+
+        let logged: Vec<u64> =
+            (0..1_000_000).filter_map(|n| count(Misbehaviour::TooManyRequests(n))).collect();
         assert_eq!(logged[..3], [1, 2, 3]);
         assert!(
             logged.len() as u64 > COMPLAINTS_SAID && logged.len() as u64 <= COMPLAINTS_SAID + 20
         );
         assert_eq!(logged.last(), Some(&524_288));
-        assert_eq!(limiter.count_and_check("silence"), Some(1));
-        let kinds =
-            (0..1_000_000).filter(|n| limiter.count_and_check(&n.to_string()).is_some()).count();
-        assert!(kinds < COMPLAINTS_KINDS_MAX + 2 * COMPLAINTS_SAID as usize, "{kinds}");
-        assert!(limiter.0.lock().unwrap().len() <= COMPLAINTS_KINDS_MAX + 1);
+        assert_eq!(count(Misbehaviour::Silence), Some(1));
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use djdns_base::util::{advice::Advice, mutex::lock};
-use djdns_client::{ClientError, HASHING_TASK, NoteKind, Passphrase, Result, Ui};
+use djdns_client::{ClientError, NoteKind, Passphrase, Result, Ui};
 
 use super::uploads::Upload;
 use crate::ActionNotes;
@@ -46,11 +46,7 @@ impl Ui for FormUi {
 
     fn progress(&self, task: &str, done: u64, total: u64) {
         if let Some(upload) = &self.upload {
-            upload.report_progress(
-                if task == HASHING_TASK { "checking" } else { task },
-                done,
-                total,
-            );
+            upload.report_progress(task, done, total);
         }
     }
 }

@@ -10,7 +10,7 @@ use djdns_base::{
 };
 use djdns_os::runtime::spawn_blocking;
 use djdns_page::{codec, entry::Rdata};
-use djdns_peers::{PeersContext, PeersService, petition_delivery::HostTasks};
+use djdns_peers::{Complaint, PeersContext, PeersService, petition_delivery::HostTasks};
 use djdns_sync::Input;
 use tokio::{task::JoinSet, time::timeout};
 
@@ -126,8 +126,7 @@ fn due_mail_requests(peers: &PeersContext, busy: &[PublicKey], is_back: bool) ->
 
     let hurried = if is_back { with_agents(node, Agents::hurry) } else { Ok(()) };
     hurried.and_then(|()| mail_due(node, busy)).unwrap_or_else(|failure| {
-        let failure = failure.to_string();
-        if let Some(count) = peers.log_limiter.count_and_check(&failure) {
+        if let Some(count) = peers.log_limiter.count_and_check(Complaint::Unsent) {
             tracing::warn!(count, "agents' messages cannot be sent for now: {failure}");
         }
         Vec::new()

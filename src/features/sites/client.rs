@@ -28,7 +28,7 @@ use djdns_base::{
     },
 };
 use djdns_client::{
-    Client, ClientError, HASHING_TASK, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
+    Client, ClientError, NoteKind, Proposal, ProposalState, ProposeOptions, Result,
     propose::{
         entry,
         entry::EntryRecordSets,
@@ -339,7 +339,7 @@ fn compute_layout(client: &Client, folder: &SiteFolder) -> Result<SiteLayout> {
 
     let layout = SiteLayout::from_files(&folder.files, &mut |file, range, bytes| {
         done += range.end - range.start;
-        progress.update(HASHING_TASK, done, total);
+        progress.update("checking", done, total);
         folder.read_file_range(file, range, bytes)
     });
     layout.map_err(ClientError::refused)

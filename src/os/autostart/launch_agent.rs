@@ -80,6 +80,11 @@ pub fn launch_agent_log() -> Option<PathBuf> {
     Some(home.join("Library/Logs/djdns.log"))
 }
 
+/// The file in which that daemon leaves the cause of its failure, since launchd keeps no message. `None` on other systems.
+pub fn launch_agent_failure_file() -> Option<PathBuf> {
+    Some(launch_agent_log()?.with_extension("failure"))
+}
+
 pub(super) fn entries(home: &Path, program: AutostartProgram, argument: &str) -> Vec<PathBuf> {
     let file = launch_agent_file(home, program);
     let element = format!("<string>{}</string>", launchd::escape_xml(argument));

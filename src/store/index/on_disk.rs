@@ -64,7 +64,8 @@ const LOCK_PAUSE: Duration = Duration::from_millis(10);
 fn open_waiting_for_lock(config: &sled::Config) -> sled::Result<sled::Db> {
     for _ in 0..LOCK_TRIES {
         match with_timer_slack(|| config.open()) {
-            Err(sled::Error::Io(error)) if error.to_string().contains("acquire lock") => {
+            // sled gives a taken lock this kind, which no error of the system has.
+            Err(sled::Error::Io(error)) if error.kind() == io::ErrorKind::Other => {
                 std::thread::park_timeout(LOCK_PAUSE);
             }
             opened => return opened,

@@ -97,7 +97,7 @@ impl FileImporter {
                 break;
             }
             at += length;
-            progress.update(if self.dry_run { "hashing" } else { "storing" }, at, size);
+            progress.update(if self.dry_run { "checking" } else { "storing" }, at, size);
         }
         let digested =
             digester.finish().ok_or_else(|| ClientError::refused("the file is empty"))?;

@@ -81,7 +81,7 @@ pub(crate) fn store_files(
     let added = || albums.iter().flat_map(|files| files.iter()).filter(|file| file.is_added);
     let count = albums.len();
     let total = added().map(|file| file.track.size).sum::<u64>();
-    let (task, past) = if dry_run { ("hashing", "read") } else { ("storing", "stored") };
+    let (task, past) = if dry_run { ("checking", "read") } else { ("storing", "stored") };
     let mut import = FileImporter::new(dry_run);
     let mut done = 0;
     // One bar until the next note, which would tear it.

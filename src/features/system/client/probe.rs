@@ -206,6 +206,7 @@ pub(crate) fn check_system_resolver(desired: &DesiredSetup) -> Result<(), String
 fn look_up_via_libc(name: &str) -> Result<Vec<IpAddr>, String> {
     match (name, 0).to_socket_addrs().map_err(|error| error.to_string()) {
         Ok(found) => Ok(found.map(|address| address.ip()).collect()),
+        // The standard library drops the code, and keeps only the English of gai_strerror(3), in glibc's or musl's words.
         Err(error) if error.contains("emporary failure") || error.contains("Try again") => {
             Err(error)
         }
