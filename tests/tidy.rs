@@ -13,6 +13,7 @@ mod tidy {
     pub mod crates;
     pub mod features;
     pub mod layers;
+    pub mod messages;
     pub mod os;
     pub mod purity;
     pub mod rules;
@@ -21,7 +22,7 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, commands, crates, features, layers, os, purity, rules, shape,
+    circles, client, commands, crates, features, layers, messages, os, purity, rules, shape,
     source::{self, Source},
 };
 
@@ -76,6 +77,17 @@ fn the_client_has_no_clap_and_prints_nothing() {
 #[test]
 fn only_the_faces_and_text_spell_commands() {
     expect_none(commands::check(&SRC, commands::EXCEPTIONS));
+}
+
+#[test]
+fn only_the_steps_of_a_message_have_commands() {
+    expect_none(messages::check_commands(&SRC));
+}
+
+#[test]
+fn the_manual_has_each_code_of_a_message() {
+    let pages = ["docs/reference/scripts.md", "docs/reference/problems.md"].map(source::read);
+    expect_none(messages::check_codes(&SRC, &pages.concat()));
 }
 
 #[test]
