@@ -65,9 +65,27 @@ pub struct ChangeDetails {
     /// Set if its author no longer wants it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub withdrawal: Option<WithdrawalKind>,
+    /// Set if it cannot take effect before another change has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_for: Option<AwaitedChange>,
+}
+
+/// The change that a waiting proposal builds on.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum AwaitedChange {
+    /// It still needs votes.
+    Open(Box<ChangeDetails>),
+    Failed,
+    /// It has not arrived on this machine.
+    Missing,
 }
 
 impl ChangeDetails {
+    /// The id that people read: the id of its request, or else its own.
+    pub fn shown_id(&self) -> Id {
+        self.requests.requesters.as_ref().and_then(|it| it.request).unwrap_or(self.id)
+    }
+
     /// Whether it is this member's wish: she is its author, or has approved it after its author has taken it back.
     pub(crate) fn is_wish_of(&self, member: RawKey) -> bool {
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
@@ -139,6 +157,32 @@ pub struct CitedRequests {
     pub by_rule: Vec<RawKey>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub objections: Vec<RequestObjection>,
+    /// Set if the change is nothing but these requests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requesters: Option<Requesters>,
+}
+
+/// The people who have asked for all of a change. They are the subject of its sentence, in place of its author.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Requesters {
+    pub named: Vec<PublicKey>,
+    pub more: usize,
+    /// Whether this node holds the signed requests, and the change fits them. Otherwise this is its author's word.
+    pub is_checked: bool,
+    /// The request whose id stands for the change.
+    pub request: Option<Id>,
+}
+
+impl Requesters {
+    /// The requester, if there is only one.
+    pub fn sole_key(&self) -> Option<PublicKey> {
+        self.named.first().copied().filter(|_| self.named.len() == 1)
+    }
+
+    /// [`Requesters::sole_key`], if it is checked.
+    pub fn checked_key(&self) -> Option<PublicKey> {
+        self.sole_key().filter(|_| self.is_checked)
+    }
 }
 
 /// A signed refusal or withdrawal of a request that is proposed all the same.

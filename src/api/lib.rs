@@ -20,6 +20,7 @@ pub mod error;
 mod examples;
 pub mod excerpt;
 pub mod failure;
+pub mod fate;
 pub mod features;
 pub mod files;
 pub mod freshness;

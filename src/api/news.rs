@@ -4,9 +4,13 @@ use djdns_base::{id::Id, key::PublicKey};
 use djdns_page::name::{Name, Owner};
 use serde::{Deserialize, Serialize};
 
-use super::people::{ProposalSetback, ProposalWithSetback};
+use super::{
+    people::{ProposalSetback, ProposalWithSetback},
+    petition::RequestProgress,
+    proposal::ProposalState,
+};
 
-/// A part of the news. Some parts read the log, so a reader asks only for the parts that it shows.
+/// A part of the news. A reader asks only for the parts that it shows.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub enum NewsSection {
     /// The proposals, requests and machines of the keys' clubs. Without keys, the news for all members.
@@ -48,7 +52,8 @@ pub enum NewsKind {
     /// A person who is not a member asks for a name.
     Request,
     /// The reader's request to a page has an answer. `name` is the request's first name, and `more` counts the others.
-    Answered { name: Owner, more: usize, answer: RequestOutcome },
+    /// `reason` comes with a refusal.
+    Answered { name: Owner, more: usize, progress: RequestProgress, reason: String },
     /// A loan to or by the reader, or absences that endanger the club. The client makes this from a standing.
     Flow(Box<super::vote_flow::VoteFlowEvent>),
     /// The reader's proposal will soon expire.
@@ -58,7 +63,7 @@ pub enum NewsKind {
     /// The reader's proposal was accepted, or in the news for all members, any proposal was decided. `is_partial`: only some
     /// changes of a batch.
     Decided {
-        result: ProposalVerdict,
+        state: ProposalState,
         is_partial: bool,
         /// The reader is a member, and another member's proposal was decided.
         is_of_others: bool,
@@ -121,31 +126,6 @@ pub enum NameEvent {
     Reassigned,
 }
 
-/// The answer to a request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum RequestOutcome {
-    /// A participant has proposed it, and the vote is open.
-    Proposed,
-    Granted,
-    /// A participant has refused it, for this reason.
-    Refused(String),
-    /// Its proposal has failed.
-    Rejected,
-    Expired,
-}
-
-/// How a proposal was decided.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum ProposalVerdict {
-    Accepted,
-    Rejected,
-    /// A conflicting proposal was accepted.
-    Replaced,
-    Expired,
-    /// It no longer fits the club's members, rules or names.
-    Dropped,
-}
-
 /// The machine that seals for the reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OwnSealingMachine {
@@ -164,8 +144,8 @@ impl NewsKind {
             NewsKind::Join { .. } => "join",
             NewsKind::Request => "request",
             NewsKind::Flow(event) => event.topic(),
-            NewsKind::Answered { answer: RequestOutcome::Proposed, .. } => "proposed",
-            NewsKind::Answered { answer: RequestOutcome::Granted, .. } => "granted",
+            NewsKind::Answered { progress: RequestProgress::BeingVotedOn, .. } => "proposed",
+            NewsKind::Answered { progress: RequestProgress::Granted, .. } => "granted",
             NewsKind::Answered { .. } => "refused",
             NewsKind::Expiring => "expiring",
             NewsKind::Overridden => "overridden",
@@ -177,7 +157,7 @@ impl NewsKind {
             }
             NewsKind::ContestedKey { .. } => "alarm",
             NewsKind::Decided { is_of_others: true, .. } => "decided",
-            NewsKind::Decided { result: ProposalVerdict::Accepted, .. } => "accepted",
+            NewsKind::Decided { state, .. } if state.is_accepted() => "accepted",
             NewsKind::Setback(_) | NewsKind::Decided { .. } => "failed",
             NewsKind::MachineNeeded { .. } => "machine",
             NewsKind::CopiedHome => "copy",

@@ -178,6 +178,21 @@ pub enum PetitionState {
     Unknown,
 }
 
+/// How far a request is. It combines the request's state with the state of its proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RequestProgress {
+    Replaced,
+    Withdrawn,
+    Refused,
+    NotDelivered,
+    BeingVotedOn,
+    /// The state of its proposal is unknown here.
+    Proposed,
+    Granted,
+    NotAccepted,
+    Other(PetitionState),
+}
+
 /// The purpose of a petition.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PetitionPurpose {
@@ -230,6 +245,24 @@ impl PetitionState {
 pub type SignedRequest = (Petition, Vec<Rdata>);
 
 impl Petition {
+    #[doc(hidden)]
+    pub fn progress(&self) -> RequestProgress {
+        use ProposalState::{Open, Passed, Ratified, Sealed, Waiting};
+        match (self.state, self.proposal_state) {
+            _ if self.is_replaced() => RequestProgress::Replaced,
+            (PetitionState::TakenUp, Some(Open | Waiting)) => RequestProgress::BeingVotedOn,
+            (PetitionState::TakenUp, None) if self.joins_as.is_none() => RequestProgress::Proposed,
+            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
+                RequestProgress::Granted
+            }
+            (PetitionState::TakenUp, _) => RequestProgress::NotAccepted,
+            (PetitionState::Refused, _) if self.is_withdrawn() => RequestProgress::Withdrawn,
+            (PetitionState::Refused, _) => RequestProgress::Refused,
+            (PetitionState::NotTaken, _) => RequestProgress::NotDelivered,
+            (state, _) => RequestProgress::Other(state),
+        }
+    }
+
     #[doc(hidden)]
     pub fn replaces_key(&self) -> bool {
         self.purpose == PetitionPurpose::ReplaceKey

@@ -5,13 +5,15 @@
 use std::time::Duration;
 
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_governance::{Fault, ballot::Choice, history::Outcome, operation::Track, reason::Reason};
+use djdns_governance::{State, ballot::Choice, history::Outcome, operation::Track, reason::Reason};
+use djdns_history::Fate;
 use djdns_page::name::Owner;
 use serde::{Deserialize, Serialize};
 
 use super::{
     change::{ChangeDetails, DiffLine, OperationSubject},
-    quorum::{QuorumObstacle, QuorumShortfall, QuorumWarning},
+    fate::FateDetails,
+    quorum::{QuorumObstacle, QuorumWarning},
     report::{Away, Power},
 };
 use crate::problem::Problem;
@@ -25,6 +27,10 @@ pub struct Proposal {
     pub track: u8,
     /// The proposer.
     pub author: PublicKey,
+    /// The request that it carries out. Commands show and take this id in place of its own.
+    pub request: Option<Id>,
+    /// The one person who has asked for it, if this node has checked it against her signed request.
+    pub requester: Option<PublicKey>,
     /// The changed name, relative to the page. `None` for a change of participants or parameters.
     #[serde(skip)]
     pub name: Option<String>,
@@ -67,7 +73,7 @@ pub struct Proposal {
     #[doc(hidden)]
     pub lines: Vec<DiffLine>,
     #[doc(hidden)]
-    pub cause: ProposalStateCause,
+    pub cause: FateDetails,
     #[doc(hidden)]
     pub rivals: Vec<RivalProposal>,
     #[doc(hidden)]
@@ -131,6 +137,10 @@ pub struct Batch {
     pub id: Id,
     /// The proposer.
     pub author: PublicKey,
+    /// The request that it carries out. Commands show and take this id in place of its own.
+    pub request: Option<Id>,
+    /// The one person who has asked for it, if this node has checked it against her signed request.
+    pub requester: Option<PublicKey>,
     /// The number of its proposals in each state.
     pub states: Vec<(ProposalState, usize)>,
     /// The fewest additional votes that would be enough for all its proposals, if that is known.
@@ -209,44 +219,25 @@ pub enum ProposalState {
     Unknown,
 }
 
-/// Why a proposal has its state.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ProposalStateCause {
-    NeedsVotes(VotesNeeded),
-    Withdrawn,
-    /// `undone_by` is served in its place. With a shortfall, too few nodes can sign.
-    Ratified {
-        undone_by: Option<Id>,
-        shortfall: Option<QuorumShortfall>,
-    },
-    Passed {
-        shortfall: Option<QuorumShortfall>,
-    },
-    /// In a tie, the smaller id wins.
-    Outvoted {
-        by: Id,
-        is_tie: bool,
-    },
-    Defeated,
-    Waiting,
-    Displaced(Id),
-    Faulty(Fault),
-    Ended(Outcome),
-}
-
-/// The further votes that an open operation needs to be ratified or passed (G8).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum VotesNeeded {
-    /// This many suffice, whichever participants vote.
-    Any(usize),
-    /// This many suffice if the participants with the most power vote.
-    Strongest(usize),
-    /// The participants are too many to look at each.
-    Unknown,
-    /// A silent participant is away. A ballot then also moves power that others lent.
-    Lent,
-    /// Too many participants have rejected: the remaining votes are not enough.
-    Rejected,
+impl From<&Fate> for ProposalState {
+    fn from(fate: &Fate) -> ProposalState {
+        match fate {
+            Fate::Pending(State::Open) => ProposalState::Open,
+            Fate::Pending(State::Ratified) => ProposalState::Ratified,
+            Fate::Pending(State::Passed) => ProposalState::Passed,
+            Fate::Pending(State::Outvoted(_)) => ProposalState::Outvoted,
+            Fate::Pending(State::Defeated) => ProposalState::Defeated,
+            Fate::Pending(State::Waiting) => ProposalState::Waiting,
+            Fate::Pending(State::Displaced(_)) => ProposalState::Displaced,
+            Fate::Pending(State::Faulty(_)) => ProposalState::Faulty,
+            Fate::Withdrawn => ProposalState::Withdrawn,
+            Fate::Ended(Outcome::Sealed(_)) => ProposalState::Sealed,
+            Fate::Ended(Outcome::Superseded { .. }) => ProposalState::Superseded,
+            Fate::Ended(Outcome::Expired(_)) => ProposalState::Expired,
+            Fate::Ended(Outcome::AuthorGone(_) | Outcome::Impossible(_)) => ProposalState::Dropped,
+            Fate::Unknown => ProposalState::Unknown,
+        }
+    }
 }
 
 /// Why an accepted proposal is not final yet.
@@ -269,6 +260,9 @@ pub enum FinalityDelay {
 pub struct RivalProposal {
     pub id: Id,
     pub author: PublicKey,
+    /// See the fields of [`Proposal`].
+    pub request: Option<Id>,
+    pub requester: Option<PublicKey>,
     pub subject: OperationSubject,
     /// The batch that it is a part of.
     pub batch: Option<Id>,
@@ -278,6 +272,11 @@ impl RivalProposal {
     /// The id under which lists show it.
     pub fn listed_id(&self) -> Id {
         self.batch.unwrap_or(self.id)
+    }
+
+    /// The id that people read.
+    pub fn shown_id(&self) -> Id {
+        self.request.unwrap_or(self.listed_id())
     }
 }
 
@@ -343,6 +342,12 @@ impl ProposalState {
 }
 
 impl Proposal {
+    /// The id that people read.
+    #[doc(hidden)]
+    pub fn shown_id(&self) -> Id {
+        self.request.unwrap_or(self.id)
+    }
+
     /// Whether it is on track 1.
     #[doc(hidden)]
     pub fn changes_records(&self) -> bool {
@@ -358,7 +363,7 @@ impl Proposal {
     /// The height of the seal at which it ended.
     #[doc(hidden)]
     pub fn end_height(&self) -> Option<u64> {
-        let ProposalStateCause::Ended(outcome) = self.cause else { return None };
+        let Fate::Ended(outcome) = self.cause.fate else { return None };
         Some(outcome.height())
     }
 
@@ -369,6 +374,12 @@ impl Proposal {
 }
 
 impl Batch {
+    /// The id that people read.
+    #[doc(hidden)]
+    pub fn shown_id(&self) -> Id {
+        self.request.unwrap_or(self.id)
+    }
+
     /// The number of its proposals.
     #[doc(hidden)]
     pub fn size(&self) -> usize {

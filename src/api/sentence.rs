@@ -4,7 +4,7 @@ use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    change::{ChangeDetails, ChangeDiff, ChangeTense},
+    change::{ChangeDetails, ChangeDiff, ChangeTense, Requesters},
     review::{Timeline, VoteSummary},
 };
 use crate::features::music::review::ProposedAlbum;
@@ -75,6 +75,7 @@ pub struct ChangeDescription {
 pub struct ChangeReview {
     pub id: Id,
     pub author: PublicKey,
+    pub requesters: Option<Requesters>,
     pub tense: ChangeTense,
     pub description: ChangeDescription,
     /// The albums that it adds or changes.

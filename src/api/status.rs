@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     change::OperationSubject,
+    fate::FateDetails,
     peers::PeerSummary,
     problem::{Problem, ProblemKind},
-    proposal::ProposalStateCause,
     report::{
         Away, PageCount,
         running::{EncryptedDoors, Rule, UpstreamReport},
@@ -65,7 +65,7 @@ pub struct WaitingProposal {
     /// The batch that people vote on in its place.
     pub batch: Option<Id>,
     pub subject: OperationSubject,
-    pub cause: ProposalStateCause,
+    pub cause: FateDetails,
     /// The first participants without a vote, the number of the rest, and the absent participants among the first.
     pub awaited: Vec<PublicKey>,
     pub awaited_more: usize,

@@ -11,7 +11,6 @@ use crate::proposals::single::SingleListing;
 use clap::Args;
 use djdns_api::{
     item::VotableItem,
-    proposal::vote_target_ids,
     report::{RemovalReport, peers::OfferedPage},
     text::{
         display_domain,
@@ -390,7 +389,8 @@ fn describe_unlisted(page: &PageInbox) -> String {
 fn suggest_commands(page: &PageInbox) -> Vec<String> {
     let name = quote_page_name(&page.page);
     let mut steps = Vec::new();
-    if let Some(id) = vote_target_ids(&page.batches, &page.proposals).next() {
+    let of_batch = page.batches.first().map(Batch::shown_id);
+    if let Some(id) = of_batch.or(page.proposals.first().map(Proposal::shown_id)) {
         steps.push(format!("approve: djdns vote {name} {0}; reject: add --reject", id.short()));
     }
 

@@ -312,6 +312,9 @@ fn run(features: FeatureList, arguments: Vec<OsString>) -> ExitCode {
         output::collect_json_warnings();
     }
     let mut context = CommandContext::new(features, &cli.global, &name, recent);
+    if matches!(cli.command, Command::Status(_)) {
+        context.keep_settings();
+    }
     let is_forbidden = matches!(&cli.command, Command::Feature(command) if hooks::features(features).any(|feature| feature.forbids_side_jobs(command.name())));
     let merges = !is_forbidden
         && !matches!(

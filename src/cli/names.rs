@@ -325,6 +325,7 @@ fn render_table(context: &mut CommandContext, page: &str, names: &[ListedName]) 
             let aim = reviews
                 .get(*id)
                 .map(|review| sentences::render_text(&review.description.aim(), &known));
+            let id = reviews.get(*id).map_or(*id, djdns_api::sentence::ChangeReview::shown_id);
             lines.push((
                 "proposed".to_owned(),
                 format!("{} waits for votes {}", id.short(), aim.unwrap_or_default()),

@@ -93,7 +93,7 @@ STATES
   passed      any other change with enough votes: takes effect when it is final
   outvoted    has enough votes, but another change of the same name has more
   defeated    cannot get enough votes any more
-  waiting     builds on a change that is not known on this machine
+  waiting     builds on a change that still needs votes, or is not known here
   withdrawn   its author withdrew it, and no other member approves it
   displaced   its author used its slot for another proposal
   faulty      can never take effect, for the reason given
@@ -204,12 +204,12 @@ pub(crate) fn render_batches(
         TextTable::new(["BATCH", "YES", "NO", "MISSING", "EXPIRES", "BY", "OPERATIONS"]);
     for batch in batches {
         table.add_row([
-            text_cell(batch.id.short()).with_color(TextColor::Bold),
+            text_cell(batch.shown_id().short()).with_color(TextColor::Bold),
             number_cell(format_power_range(batch.approving)),
             number_cell(format_power_range(batch.rejecting)),
             text_cell(format_missing_votes(batch.votes_needed)),
             text_cell(format_time_left(batch.expires_in)),
-            text_cell(known.display_name(&batch.author)),
+            text_cell(known.display_name(&batch.requester.unwrap_or(batch.author))),
             text_cell(words::format_state_counts(batch)),
         ]);
     }
@@ -237,7 +237,7 @@ fn render_first_changes(
 ) -> String {
     let mut out = String::new();
     let page = shell_quote(page);
-    let id = batch.id.short();
+    let id = batch.shown_id().short();
     for change in &batch.first {
         let records = sentences::filter_diff_lines(change.id, &change.lines, review);
         if review.is_none() || !records.is_empty() {
@@ -277,14 +277,14 @@ pub(crate) fn render_operations(
         TextTable::new(["ID", "TRACK", "STATE", "YES", "NO", "MISSING", "EXPIRES", "BY", "CHANGE"]);
     for operation in operations {
         table.add_row([
-            text_cell(operation.id.short()).with_color(TextColor::Bold),
+            text_cell(operation.shown_id().short()).with_color(TextColor::Bold),
             number_cell(operation.track),
             text_cell(words::state_label(operation.state)).with_color(state_color(operation.state)),
             number_cell(operation.approving),
             number_cell(operation.rejecting),
             text_cell(format_missing_votes(operation.votes_needed)),
             text_cell(format_time_left(operation.expires_in)),
-            text_cell(known.display_name(&operation.author)),
+            text_cell(known.display_name(&operation.requester.unwrap_or(operation.author))),
             text_cell(operation.subject.named(known.people())),
         ]);
     }
@@ -383,9 +383,9 @@ pub(crate) fn explain_proposal_state(operation: &Proposal, people: &DisplayNames
 fn describe_rival(rival: &RivalProposal, known: &KeyNames) -> String {
     format!(
         "{} ({}, by {})",
-        rival.listed_id().short(),
+        rival.shown_id().short(),
         rival.subject.named(known.people()),
-        known.display_name(&rival.author)
+        known.display_name(&rival.requester.unwrap_or(rival.author))
     )
 }
 
@@ -511,10 +511,13 @@ fn state_color(state: ProposalState) -> TextColor {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use djdns_api::proposal::{FinalityDelay, ProposalStateCause, Vote, VotesNeeded};
+    use djdns_api::{
+        fate::{Fate, FateDetails, VotesNeeded},
+        proposal::{FinalityDelay, Vote},
+    };
     use djdns_base::{key::SecretKey, time::Timestamp};
     use djdns_client::{Choice, Id, Name, RecordType};
-    use djdns_governance::limits::POWER_UNITS;
+    use djdns_governance::{State, limits::POWER_UNITS};
 
     use super::*;
 
@@ -543,6 +546,8 @@ pub(crate) mod tests {
             id: Id::from_bytes([1; 32]),
             track: 1,
             author: alice,
+            request: None,
+            requester: None,
             subject: OperationSubject::Entry {
                 owner: owner("a"),
                 is_deletion: false,
@@ -554,7 +559,7 @@ pub(crate) mod tests {
                 DiffLine { kind: Some(ChangeKind::Added), text: "a 300 A 203.0.113.5".to_owned() },
             ],
             state: ProposalState::Open,
-            cause: ProposalStateCause::NeedsVotes(VotesNeeded::Any(1)),
+            cause: FateDetails { needed: VotesNeeded::Any(1), ..Fate::Pending(State::Open).into() },
             approving: power(1),
             rejecting: power(0),
             abstaining: power(4),
@@ -621,6 +626,8 @@ ID        TRACK  STATE  YES  NO  MISSING  EXPIRES  BY          CHANGE
         Batch {
             id: Id::from_bytes([0x24; 32]),
             author: operation().author,
+            request: None,
+            requester: None,
             states: vec![(ProposalState::Open, 1999), (ProposalState::Ratified, 1)],
             approving: [Power(POWER_UNITS), Power(2 * POWER_UNITS)],
             rejecting: [Power(0); 2],

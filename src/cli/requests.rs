@@ -6,9 +6,10 @@ use crate::json::contract::prints;
 use clap::{ArgGroup, Args};
 use djdns_api::{
     draft::PageSelector,
+    petition::RequestProgress,
     petition::{HostResponse, mark::TriageMark},
     sentence::ChangeReview,
-    text::{request, request::RequestProgress},
+    text::request,
 };
 use djdns_base::{
     time,
@@ -347,23 +348,26 @@ fn describe_outcome(petition: &Petition, known: &KeyNames) -> Option<String> {
         {
             Some(format!("{} is a member now", known.display_name(&petition.author)))
         }
-        (_, Some(operation)) => Some(match petition.proposal_state {
-            Some(_) if petition.final_from.is_some() => {
-                let due = petition.final_from.filter(|due| *due > clock::wall_clock_now());
-                let when = due.map_or("with the next seal".to_owned(), |due| {
-                    format!("at {due} at the earliest")
-                });
-                format!("accepted as operation {}, final {when}", operation.short())
-            }
-            Some(state) => {
-                format!(
-                    "proposed as operation {}: {}",
-                    operation.short(),
-                    djdns_api::text::proposal::state_label(state)
-                )
-            }
-            None => format!("proposed as operation {}", operation.short()),
-        }),
+        (_, Some(operation)) => {
+            // A change of records keeps the id of its request.
+            let how = match petition.joins_as {
+                Some(_) => format!("as operation {}", operation.short()),
+                None => "by a member".to_owned(),
+            };
+            Some(match petition.proposal_state {
+                Some(_) if petition.final_from.is_some() => {
+                    let due = petition.final_from.filter(|due| *due > clock::wall_clock_now());
+                    let when = due.map_or("with the next seal".to_owned(), |due| {
+                        format!("at {due} at the earliest")
+                    });
+                    format!("proposed {how} and accepted, final {when}")
+                }
+                Some(state) => {
+                    format!("proposed {how}: {}", djdns_api::text::proposal::state_label(state))
+                }
+                None => format!("proposed {how}"),
+            })
+        }
         _ => None,
     }
 }
@@ -430,7 +434,7 @@ REQUEST   STATE           EXPIRES  BY             ASKS TO
 01010101  being voted on           z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club
-    proposed as operation abababab: open
+    proposed by a member: open
 01010101  refused                  z6MkwZ5Kq26W…  add friend.ff.ct
     + friend 3600 A 192.0.2.7
     z6MkwZ5Kq26W…: for our club

@@ -27,6 +27,9 @@ use super::{Client, Result, session::read_env_var};
 
 impl Client {
     pub(super) fn data_dir_marker(&self) -> Option<DataDirMarker> {
+        if self.settings.as_ref().is_some_and(|kept| !kept.names_data_dir) {
+            return None;
+        }
         DataDirMarker::find(self.options().config_file.as_deref(), &read_env_var)
     }
 

@@ -60,9 +60,7 @@ pub fn service_dir() -> Option<&'static Path> {
 impl NodeLocation {
     /// Applies the rule for a user with these options and this environment. That may be another user, such as the one who ran `sudo`.
     pub fn find(options: &Options, env: Environment<'_>) -> Result<NodeLocation, ConfigError> {
-        NodeLocation::find_with_service(options, env, || {
-            service_dir().filter(|dir| has_service(dir))
-        })
+        NodeLocation::find_with_service(options, env, None, find_service_dir)
     }
 
     /// The rule without the system's service: the named directory, or else the user's own.
@@ -70,16 +68,17 @@ impl NodeLocation {
         options: &Options,
         env: Environment<'_>,
     ) -> Result<NodeLocation, ConfigError> {
-        NodeLocation::find_with_service(options, env, || None)
+        NodeLocation::find_with_service(options, env, None, || None)
     }
 
-    /// `service` returns the data directory of the system's service, if there is a service.
+    /// `config` is the user's configuration, if it was read already. `service` returns the data directory of the system's service.
     fn find_with_service(
         options: &Options,
         env: Environment<'_>,
+        config: Option<&Config>,
         service: impl FnOnce() -> Option<&'static Path>,
     ) -> Result<NodeLocation, ConfigError> {
-        if let Some(named) = NodeLocation::find_explicit(options, env)? {
+        if let Some(named) = NodeLocation::find_explicit(options, env, config)? {
             return Ok(named);
         }
 
@@ -97,10 +96,13 @@ impl NodeLocation {
     fn find_explicit(
         options: &Options,
         env: Environment<'_>,
+        config: Option<&Config>,
     ) -> Result<Option<NodeLocation>, ConfigError> {
         // A configuration file named with --config is always read, so that errors in it are reported.
-        let config = options.config_file.as_deref().map(|file| Config::load(Some(file), env));
-        let config = config.transpose()?;
+        let config = match (config, &options.config_file) {
+            (None, Some(file)) => Some(Config::load(Some(file), env)?),
+            (config, _) => config.cloned(),
+        };
 
         if let Some(dir) = &options.data_dir {
             return Ok(Some(NodeLocation {
@@ -141,6 +143,32 @@ pub(crate) fn load_config(options: &Options, env: Environment<'_>) -> Result<Con
     }
 }
 
+/// A node and its configuration, as they were at one moment.
+pub(crate) struct NodeSettings {
+    pub location: NodeLocation,
+    pub config: Config,
+    /// Whether the user's file has the setting `data-dir`.
+    pub names_data_dir: bool,
+}
+
+impl NodeSettings {
+    /// [`NodeLocation::find`] and [`load_config`] with one reading of the user's file.
+    pub(crate) fn read(options: &Options, env: Environment<'_>) -> Result<Self, ConfigError> {
+        let mut config = Config::load(options.config_file.as_deref(), env)?;
+        let location =
+            NodeLocation::find_with_service(options, env, Some(&config), find_service_dir)?;
+        let names_data_dir = config.data_dir.is_some();
+        if options.config_file.is_none() && location.is_foreign_service() {
+            config = Config::load(None, &|_| None)?;
+        }
+        Ok(NodeSettings { location, config, names_data_dir })
+    }
+}
+
+fn find_service_dir() -> Option<&'static Path> {
+    service_dir().filter(|dir| has_service(dir))
+}
+
 /// Whether a service uses this directory. The directory alone says nothing, because it remains after the package is removed.
 fn has_service(dir: &Path) -> bool {
     dir.exists()
@@ -178,7 +206,8 @@ mod tests {
             };
             let service = || has_service.then_some(Path::new("/service"));
 
-            let location = NodeLocation::find_with_service(&self.options, &env, service).unwrap();
+            let location =
+                NodeLocation::find_with_service(&self.options, &env, None, service).unwrap();
             assert_eq!(
                 location.data_dir == Path::new("/service"),
                 location.source == LocationSource::Service

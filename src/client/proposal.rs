@@ -40,10 +40,11 @@ impl Client {
         self.call(calls::ListProposals { page: page.to_owned(), all, after })
     }
 
-    /// Lists one batch and its proposals. `id` is the batch's id, or its first six or more digits.
+    /// Lists one batch and its proposals. `id` is the id of the batch or of its request, or its first six or more digits.
     pub fn batch(&mut self, page: &str, id: &str) -> Result<ProposalList> {
         let prefix = parse::parse_id_prefix(id).map_err(ClientError::invalid)?;
-        self.call(calls::FindBatch { page: page.to_owned(), prefix: prefix.clone() })
+        let prefix = self.resolve_request_id(&prefix);
+        self.call(calls::FindBatch { page: page.to_owned(), prefix })
     }
 
     /// The proposal whose id begins with these digits, or the batch with some of its proposals.
@@ -95,8 +96,10 @@ impl Client {
 
     /// The id of the proposal or batch that was made from a request. Any other id is returned as it is.
     pub fn resolve_request_id(&mut self, id: &str) -> String {
-        let place = self.petition(id).ok().and_then(|request| self.locate_proposal_of(&request));
-        place.map_or_else(|| id.to_owned(), |place| place.id.to_string())
+        match self.locate_proposal(None, id) {
+            Ok(NamedItem::Proposal(place)) if !place.id.has_hex_prefix(id) => place.id.to_string(),
+            _ => id.to_owned(),
+        }
     }
 
     /// The batch of a request's proposals, or its proposal. `None` also if a batch has its names among those of other requests.

@@ -32,7 +32,7 @@ use self::daemon_link::DaemonLink;
 use super::{
     DeferredConsent, OutputMode, QuestionKind,
     error::{ClientError, Result},
-    location::{self, LocationSource, NodeLocation, service_dir},
+    location::{self, LocationSource, NodeLocation, NodeSettings, service_dir},
     options::Options,
     ui::{Passphrase, ProgressReporter, Silent, Ui},
 };
@@ -45,6 +45,8 @@ use super::{
 pub struct Client {
     features: FeatureList,
     options: Options,
+    /// Set by [`Client::keep_settings`].
+    pub(super) settings: Option<Arc<NodeSettings>>,
     ui: Arc<dyn Ui>,
     /// Decides which questions are asked.
     pub output_mode: OutputMode,
@@ -160,6 +162,7 @@ impl Client {
         Client {
             features,
             options,
+            settings: None,
             ui,
             output_mode: OutputMode::Text,
             deferred_consent: None,
@@ -214,7 +217,8 @@ impl Client {
     pub(crate) fn new_sharing_connection(&self) -> Client {
         let is_in_daemon = self.is_in_daemon;
         let link = self.link.clone();
-        Client { is_in_daemon, link, ..self.factory().create() }
+        let settings = self.settings.clone();
+        Client { settings, is_in_daemon, link, ..self.factory().create() }
     }
 
     /// [`Client::new_sharing_connection`] with this client's user interface.
@@ -242,6 +246,15 @@ impl Client {
         }
     }
 
+    /// Reads the configuration once, for a command that often needs it, changes none of it, and ends soon.
+    ///
+    /// A faulty file is not kept, so that each use still reports its error.
+    pub fn keep_settings(&mut self) {
+        if !self.is_in_daemon {
+            self.settings = NodeSettings::read(&self.options, &read_env_var).ok().map(Arc::new);
+        }
+    }
+
     /// The configuration of this client's node.
     pub fn config(&self) -> Result<Config> {
         self.require_outside_daemon()?;
@@ -250,7 +263,10 @@ impl Client {
 
     /// [`Client::config`] with a typed error, for a client outside the daemon.
     pub(super) fn load_config(&self) -> Result<Config, djdns_config::ConfigError> {
-        location::load_config(&self.options, &read_env_var)
+        match &self.settings {
+            Some(settings) => Ok(settings.config.clone()),
+            None => location::load_config(&self.options, &read_env_var),
+        }
     }
 
     /// The data directory: the named directory, or else the user's own if it has a node, or else that of the system's service on
@@ -267,6 +283,9 @@ impl Client {
     /// The node that this client means.
     pub fn location(&self) -> Result<NodeLocation> {
         self.require_outside_daemon()?;
+        if let Some(settings) = &self.settings {
+            return Ok(settings.location.clone());
+        }
         NodeLocation::find(&self.options, &read_env_var).map_err(ClientError::refused)
     }
 

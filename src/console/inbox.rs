@@ -3,10 +3,11 @@
 use std::collections::HashSet;
 
 use djdns_api::{
+    petition::RequestProgress,
     proposal::VotedProposals,
     report::RemovalReport,
     sentence::ChangeReview,
-    text::{request::RequestProgress, review::standing, sentence::ReaderContext},
+    text::{review::standing, sentence::ReaderContext},
 };
 use djdns_base::util::{advice::Advice, sort::CompactSort};
 use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, PublicKey, Result};

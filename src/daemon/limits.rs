@@ -87,6 +87,8 @@ pub(crate) const INBOX_OPERATIONS_MAX: usize = 1000;
 /// Superseded operations that one author is notified of at once on one page, newest first (choice: some
 /// lines).
 pub(crate) const SUPERSEDED_TOLD_MAX: usize = 20;
+/// Operations that are read for one request (choice: a whole zone file with its owners, proposed twice).
+pub(crate) const REQUEST_OPERATIONS_MAX: usize = 1024;
 
 /// Further probes of a silent resolver on this machine, and the pause before each (choice: it starts within two minutes of a boot).
 pub(crate) const LOCAL_UPSTREAM_PROBES: u32 = 40;

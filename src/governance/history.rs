@@ -182,6 +182,12 @@ impl Past {
         self.seals.get(seal).copied()
     }
 
+    /// The oldest of these seals whose time is at least `time`.
+    pub(crate) fn first_head_since(&self, time: u64) -> Option<Head> {
+        let (_, seal) = self.by_time.range((time, Id::ZERO)..).next()?;
+        self.head(seal)
+    }
+
     /// All of these seals, in no meaningful order.
     pub(crate) fn heads(&self) -> impl Iterator<Item = Head> {
         self.seals.values().copied()

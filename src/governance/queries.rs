@@ -342,6 +342,11 @@ impl Governance {
         self.past.heads()
     }
 
+    /// The oldest of these seals whose time is at least `time`.
+    pub fn first_seal_since(&self, time: u64) -> Option<djdns_page::Head> {
+        self.past.first_head_since(time)
+    }
+
     /// Whether a key became a participant at this time or later, also if it has left since.
     pub fn has_joined_since(&self, key: &PublicKey, time: u64) -> bool {
         // A seal's date can be up to one interval before its signing.
@@ -380,6 +385,12 @@ impl Governance {
     /// The outcome of an operation or batch, with its last tally.
     pub fn ended(&self, id: &Id) -> Option<history::EndedOperation> {
         self.past.ended(id)
+    }
+
+    /// Whether the participants had rejected an operation on this track. It then ends as superseded or expired all the same.
+    pub fn was_rejected(&self, id: &Id, track: operation::Track) -> bool {
+        let tally = self.ended(id).and_then(|ended| ended.tally);
+        tally.is_some_and(|it| it.reject > 0 && it.is_defeated(track, self.page.parameters()))
     }
 
     /// Ended operations and batches, newest first, as far as that is remembered.

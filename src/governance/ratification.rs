@@ -18,7 +18,7 @@ pub enum Fault {
 }
 
 /// The state of an operation. None is dropped silently (G10).
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum State {
     /// Ballots can still decide it either way.
     Open,

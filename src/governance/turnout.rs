@@ -12,11 +12,6 @@ use super::{
     tally::Tally,
 };
 
-/// The ended operations that are searched (choice: several of the longest batches, in a few milliseconds).
-const SEARCHED_MAX: usize = 16_384;
-/// The expired operations among them that are read from the log (choice: a change of a name rarely expires with so many votes).
-const READ_MAX: usize = 8;
-
 /// Who has not voted since a change of members was proposed that then expired.
 #[derive(Debug)]
 pub struct Turnout {
@@ -35,20 +30,22 @@ struct ExpiredChange {
     tally: Tally,
     outcome: Outcome,
     base_time: Timestamp,
-    /// The operations that have ended after it.
-    later: BTreeSet<Id>,
 }
 
 impl Governance {
-    /// `None` unless silent members carry two thirds of the votes that the page can do without, or lock it. `base_time` reads when the
-    /// seal was made that an ended operation is based on, and returns `None` unless the operation changes the members.
-    pub fn turnout(&self, base_time: &dyn Fn(&Id) -> Option<Timestamp>) -> Option<Turnout> {
-        let change = self.last_expired_change(base_time)?;
+    /// `None` unless silent members carry two thirds of the votes that the page can do without, or lock it.
+    ///
+    /// `expired` has the expired changes of members, newest first, each with the time of the seal that it is based on.
+    pub fn turnout(&self, expired: &[(Id, Timestamp)]) -> Option<Turnout> {
+        let change = self.last_expired_change(expired)?;
 
         let mut voters = BTreeSet::new();
         let mut silent = BTreeSet::new();
         for (key, _) in self.page.roster().iter() {
-            let is_newcomer = || self.joined_by(key).is_some_and(|id| change.later.contains(&id));
+            let is_newcomer = || {
+                let admission = self.joined_by(key).and_then(|id| self.outcome(&id));
+                admission.is_some_and(|outcome| outcome.height() > change.outcome.height())
+            };
             if self.has_voted_since(key, &change) {
                 voters.insert(*key);
             } else if self.is_away(key) {
@@ -72,10 +69,7 @@ impl Governance {
         Some(Turnout { expired: change.tally, since: change.base_time, silent, is_locked })
     }
 
-    fn last_expired_change(
-        &self,
-        base_time: &dyn Fn(&Id) -> Option<Timestamp>,
-    ) -> Option<ExpiredChange> {
+    fn last_expired_change(&self, expired: &[(Id, Timestamp)]) -> Option<ExpiredChange> {
         let parameters = self.page.parameters();
         let lacked_votes = |tally: &Tally| {
             2 * tally.approve > tally.total
@@ -83,18 +77,10 @@ impl Governance {
                 && !tally.is_defeated(Track::Two, parameters)
         };
 
-        let closed = self.closed().take(SEARCHED_MAX).enumerate();
-        let expired = closed.filter_map(|(position, (id, ended))| {
+        expired.iter().find_map(|(id, base_time)| {
+            let ended = self.ended(id)?;
             let tally = ended.tally.filter(lacked_votes)?;
-            matches!(ended.outcome, Outcome::Expired(_)).then_some((position, id, tally))
-        });
-        expired.take(READ_MAX).find_map(|(position, id, tally)| {
-            Some(ExpiredChange {
-                tally,
-                outcome: self.outcome(id)?,
-                base_time: base_time(id)?,
-                later: self.closed().take(position).map(|(id, _)| *id).collect(),
-            })
+            Some(ExpiredChange { tally, outcome: ended.outcome, base_time: *base_time })
         })
     }
 
@@ -169,7 +155,7 @@ mod tests {
 
     /// The number of silent members, and whether they lock the page.
     fn silence(page: &Governance) -> Option<(usize, bool)> {
-        let turnout = page.turnout(&|_| Some(Timestamp(PROPOSED)))?;
+        let turnout = page.turnout(&[(Id::ZERO, Timestamp(PROPOSED))])?;
         Some((turnout.silent.len(), turnout.is_locked))
     }
 
@@ -201,6 +187,6 @@ mod tests {
         assert!(silence(&town(6, 0)).is_some());
         assert_eq!(silence(&town(5, 0)), None);
         assert_eq!(silence(&town(6, 4)), None);
-        assert!(town(6, 0).turnout(&|_| None).is_none());
+        assert!(town(6, 0).turnout(&[]).is_none());
     }
 }

@@ -42,7 +42,7 @@ pub(crate) const FRESHNESS_LOOK_INTERVAL: Duration = Duration::from_secs(60);
 /// How long authors are notified that another operation was sealed in place of theirs (choice: enough
 /// for a look once a week).
 pub const SUPERSEDED_TOLD: Duration = Duration::from_hours(8 * 24);
-/// Newest closed operations of a page among which a removal or a rejection is looked for (choice: some days of most pages).
+/// Newest closed operations of a page among which a removal is looked for (choice: some days of most pages).
 pub const REMOVALS_SOUGHT_MAX: usize = 256;
 
 /// Bytes of a log that take about as long to read and decode as one lookup by the index (choice: it only decides

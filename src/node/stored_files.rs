@@ -6,8 +6,12 @@ use djdns_api::{
     files::OldMachineSetup,
     problem::{Problem, ProblemKind, Remedy, StorageProblem},
 };
-use djdns_base::util::message::message;
-use djdns_store::{files, files::FileSpec};
+use djdns_base::{id::Id, util::message::message};
+use djdns_store::{
+    files,
+    files::{FileSpec, LostFile},
+    page_files::PageFile,
+};
 
 use super::{Node, sentence};
 
@@ -36,6 +40,56 @@ impl Node {
     /// The set-up of the machine of a restored backup, until all of it works here or the user dismisses it.
     pub fn restored_machine_setup(&self) -> Option<OldMachineSetup> {
         OldMachineSetup::load(&self.store)
+    }
+
+    /// Forgets the [`Node::restored_machine_setup`].
+    ///
+    /// # Errors
+    /// [`Failure`] when its file cannot be written.
+    pub fn dismiss_restored_machine_setup(&self) -> Result<(), Failure> {
+        self.store.save(files::OLD_MACHINE, &[]).map_err(sentence)
+    }
+
+    /// Whether the data directory has this file.
+    pub fn has_file(&self, file: &FileSpec) -> bool {
+        self.store.has_file(file)
+    }
+
+    /// Whether this file was stored once, and is missing or damaged now.
+    pub fn is_file_lost(&self, file: &FileSpec) -> bool {
+        self.store.is_file_lost(file)
+    }
+
+    /// All files that are [lost](Node::is_file_lost).
+    pub fn lost_files(&self) -> Vec<LostFile> {
+        self.store.lost_files()
+    }
+
+    /// Whether the data directory has a log of this page, also a damaged one.
+    pub fn has_log(&self, page: &Id) -> bool {
+        self.store.has(page)
+    }
+
+    /// The content of a small file beside a page's log.
+    pub fn read_page_file(&self, page: &Id, file: PageFile) -> Option<Vec<u8>> {
+        self.store.read_page_file(page, file)
+    }
+
+    /// Replaces the content of such a file.
+    ///
+    /// # Errors
+    /// [`Failure`] when the file cannot be written.
+    pub fn save_page_file(&self, page: &Id, file: PageFile, content: &[u8]) -> Result<(), Failure> {
+        self.store.set_page_file(page, file, Some(content)).map_err(sentence)
+    }
+
+    /// The problem if nothing can be written to the data directory.
+    pub fn find_disk_problem(&self) -> Option<Problem> {
+        if self.store.is_read_only() {
+            return Some(Problem::new(ProblemKind::ReadOnly));
+        }
+        let is_full = self.store.is_full() || self.store.has_no_free_space();
+        is_full.then(|| Problem::new(ProblemKind::DiskFull))
     }
 
     /// Repeats a failed [`Node::save_restrictive_change`], after its change has freed space.

@@ -317,7 +317,7 @@ fn a_petition_reaches_the_hosts_and_is_answered() {
         "--as",
         "demo:bob",
     ]);
-    two.says(&["request", "status", &taken], "proposed as operation");
+    two.says(&["request", "status", &taken], "proposed by a member");
     two.says(&["request", "status", &refused], "that is ours");
     // Forgetting a page removes its petitions.
     two.types(&["page", "forget", "club", "--yes"]);

@@ -49,7 +49,7 @@ pub struct NextSealStatus {
     pub due: Timestamp,
     /// The share of the needed signatures that this node has, in percent.
     pub percent: u64,
-    /// Some participants whose machines the seal waits for. Any of them brings it further.
+    /// Some participants whose machines the seal waits for, and are off. Any of them brings it further.
     pub awaited: Vec<PublicKey>,
     /// The power of all participants, and the power that has to sign.
     pub shares: PowerShares,

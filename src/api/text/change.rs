@@ -30,8 +30,8 @@ use super::{
 };
 use crate::{
     change::{
-        CacheTimeChanges, ChangeContent, ChangeDetails, ChangeTense, EffectKind, OperationEffect,
-        OperationsSummary, VoterWarning, WithdrawalKind,
+        AwaitedChange, CacheTimeChanges, ChangeContent, ChangeDetails, ChangeTense, EffectKind,
+        OperationEffect, OperationsSummary, Requesters, VoterWarning, WithdrawalKind,
     },
     limits::REVIEW_TEXT_CHARS_MAX,
     sentence::{ChangeDescription, Clause, DescriptionNote, RichText, SentencePart},
@@ -61,6 +61,9 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
     if let Some(withdrawal) = change.withdrawal {
         description.notes.insert(0, describe_withdrawal(change, withdrawal));
     }
+    if let Some(awaited) = &change.waits_for {
+        description.note(describe_awaited(awaited));
+    }
     description.notes.extend(change.links.iter().flat_map(super::links::build_link_notes));
     for remark in &change.remarks {
         add_remark(&change.page.name, remark, &mut description);
@@ -84,6 +87,41 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
         description.note(format!("{more} became final at the same time."));
     }
     description
+}
+
+/// "ann's proposal ", or "eve's request " for a change that she has asked for. The aim can follow.
+pub(crate) fn name_proposal(
+    author: SentencePart,
+    requesters: Option<&Requesters>,
+    is_taken_back: bool,
+) -> RichText {
+    let noun = if is_taken_back { " withdrawn proposal " } else { " proposal " };
+    match requesters.and_then(|it| Some((it.sole_key()?, it.is_checked))) {
+        Some((key, true)) if !is_taken_back => words![SentencePart::Possessive(key), " request "],
+        Some((key, _)) => words![author, noun, "for ", SentencePart::Person(key), " "],
+        None => words![author, noun],
+    }
+}
+
+/// "ann's proposal to …".
+fn name_with_aim(change: &ChangeDetails) -> RichText {
+    let author = SentencePart::for_owner(change.author);
+    name_proposal(author, change.requests.requesters.as_ref(), false).and(describe(change).aim())
+}
+
+fn describe_awaited(awaited: &AwaitedChange) -> RichText {
+    match awaited {
+        AwaitedChange::Open(parent) => words![
+            "It waits for ",
+            name_with_aim(parent),
+            format!(" ({}), which still needs votes.", parent.shown_id().short())
+        ],
+        AwaitedChange::Failed => {
+            "It builds on a change that has failed or was replaced. Its author can propose it again."
+                .into()
+        }
+        AwaitedChange::Missing => "It builds on a change that has not arrived here yet.".into(),
+    }
 }
 
 /// Says that the author no longer wants her proposal, and who does.
@@ -264,9 +302,7 @@ fn describe_ballot(
     reason: &str,
 ) -> ChangeDescription {
     let proposals = match target {
-        Some(target) => {
-            words![SentencePart::for_owner(target.author), " proposal ", describe(target).aim()]
-        }
+        Some(target) => name_with_aim(target),
         None => words![format_number_with_noun(votes, "proposal")],
     };
     let mut description = ChangeDescription::of(match choice {

@@ -13,10 +13,9 @@ use super::{
     shell_word::quote_page_name,
 };
 use crate::{
-    news::{
-        ClubNews, MembershipEvent, NewsItem, NewsKind, OwnSealingMachine, ProposalVerdict,
-        RequestOutcome,
-    },
+    news::{ClubNews, MembershipEvent, NewsItem, NewsKind, OwnSealingMachine},
+    petition::RequestProgress,
+    proposal::ProposalState,
     review::VoteSummary,
     sentence::{ChangeReview, RichText, SentencePart},
     text::contested_key::describe_contested_key,
@@ -193,12 +192,13 @@ fn describe_news_item(
     };
     let votes = review.and_then(|review| review.votes.as_ref());
     let objections = || votes.map_or_default(|votes| cut(votes.describe_objections()));
+    let id = review.map_or(item.id, ChangeReview::shown_id).short();
     let undo_hint = || {
         if !review.is_some_and(ChangeReview::changes_names) {
             return String::new();
         }
         let page = quote_page_name(&club.page);
-        format!(" To undo it: `djdns propose {page} revert {}`", item.id.short())
+        format!(" To undo it: `djdns propose {page} revert {id}`")
     };
     match &item.kind {
         NewsKind::Vote if review.is_some_and(ChangeReview::viewer_decides) => {
@@ -209,19 +209,19 @@ fn describe_news_item(
         NewsKind::Request => with_summary("A request waits"),
         NewsKind::Join { name } if name.is_empty() => "A person asks to join.".into(),
         NewsKind::Join { name } => words![SentencePart::Quoted(name.clone()), " asks to join."],
-        NewsKind::Answered { name, more, answer } => {
+        NewsKind::Answered { name, more, progress, reason } => {
             let others = Some(*more).filter(|more| *more > 0);
             let others = others.map(|more| {
                 format!(" and {more} more {}", singular_or_plural(more, "name", "names"))
             });
-            let end: RichText = match answer {
-                RequestOutcome::Proposed => " was proposed, and needs more votes.".into(),
-                RequestOutcome::Granted => " was granted.".into(),
-                RequestOutcome::Refused(reason) => {
+            let end: RichText = match progress {
+                RequestProgress::BeingVotedOn => " was proposed, and needs more votes.".into(),
+                RequestProgress::Granted => " was granted.".into(),
+                RequestProgress::Refused => {
                     words![" was refused: ", cut(SentencePart::Quoted(reason.clone()).into()), "."]
                 }
-                RequestOutcome::Rejected => " was proposed, but not accepted.".into(),
-                RequestOutcome::Expired => " expired without a decision.".into(),
+                RequestProgress::NotAccepted => " was proposed, but not accepted.".into(),
+                _ => " expired without a decision.".into(),
             };
             words![
                 "Your request for ",
@@ -292,27 +292,25 @@ fn describe_news_item(
         }
         NewsKind::Objections { voters } => {
             let objections = format_number_with_noun(*voters, "objection");
-            let reasons = format!("`djdns inbox {}` shows reasons.", item.id.short());
+            let reasons = format!("`djdns inbox {id}` shows reasons.");
             words![proposal, format!(" has {objections}. {reasons}")]
         }
         NewsKind::ContestedKey { member } => {
             let advice = describe_contested_key(&club.page, member, reader.people);
             format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
         }
-        NewsKind::Decided { result, is_partial, is_of_others, .. } => {
+        NewsKind::Decided { state, is_partial, is_of_others } => {
             let part = if *is_partial { " in part" } else { "" };
-            let (verb, reason) = match result {
-                ProposalVerdict::Accepted => (" was accepted", "."),
-                ProposalVerdict::Rejected => (" was rejected", "."),
-                ProposalVerdict::Replaced => {
+            let (verb, reason) = match state {
+                _ if state.is_accepted() => (" was accepted", "."),
+                ProposalState::Defeated => (" was rejected", "."),
+                ProposalState::Outvoted | ProposalState::Superseded => {
                     (" was dropped", ". A conflicting proposal was accepted.")
                 }
-                ProposalVerdict::Expired => (" expired", ". It did not get enough votes in time."),
-                ProposalVerdict::Dropped => {
-                    (" was dropped", ". It no longer fits the club as it is now.")
-                }
+                ProposalState::Expired => (" expired", ". It did not get enough votes in time."),
+                _ => (" was dropped", ". It no longer fits the club as it is now."),
             };
-            let can_undo = *is_of_others && *result == ProposalVerdict::Accepted;
+            let can_undo = *is_of_others && state.is_accepted();
             let undo = if can_undo { undo_hint() } else { String::new() };
             words![proposal, verb, part, reason, objections(), undo]
         }

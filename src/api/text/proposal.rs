@@ -11,16 +11,14 @@ use djdns_base::{
         plural::singular_or_plural,
     },
 };
-use djdns_governance::ballot::Choice;
+use djdns_governance::{State, ballot::Choice};
 
 use super::{change::diff::lines_to_strings, quorum};
 use crate::{
+    fate::{Fate, FateDetails, VotesNeeded},
     inbox::Inbox,
     petition::{Petition, PetitionList, PetitionPurpose},
-    proposal::{
-        Batch, FinalityDelay, Proposal, ProposalList, ProposalState, ProposalStateCause,
-        VotesNeeded,
-    },
+    proposal::{Batch, FinalityDelay, Proposal, ProposalList, ProposalState},
 };
 
 /// A choice, as it is typed and shown.
@@ -46,17 +44,18 @@ pub fn format_state_counts(batch: &Batch) -> String {
     counts.collect::<Vec<_>>().join(", ")
 }
 
-display_unnamed!(ProposalStateCause);
+display_unnamed!(FateDetails);
 
-impl DisplayWithNames for ProposalStateCause {
+impl DisplayWithNames for FateDetails {
     fn fmt_with_names(&self, f: &mut fmt::Formatter<'_>, people: &DisplayNames) -> fmt::Result {
-        match self {
-            ProposalStateCause::NeedsVotes(needed) => write!(f, "{needed}"),
-            ProposalStateCause::Withdrawn => {
+        let FateDetails { fate, needed, other, is_tie, shortfall } = self;
+        match fate {
+            Fate::Pending(State::Open) => write!(f, "{needed}"),
+            Fate::Withdrawn => {
                 write!(f, "its author withdrew it. It reopens as soon as a participant approves it")
             }
-            ProposalStateCause::Ratified { undone_by, shortfall } => {
-                match undone_by {
+            Fate::Pending(State::Ratified) => {
+                match other {
                     None => write!(f, "served, not final ")?,
                     Some(by) => {
                         write!(f, "{} is served in its place; neither is final ", by.short())?;
@@ -69,31 +68,36 @@ impl DisplayWithNames for ProposalStateCause {
                     }
                 }
             }
-            ProposalStateCause::Passed { shortfall: None } => {
-                write!(f, "accepted, takes effect when it is final")
-            }
-            ProposalStateCause::Passed { shortfall: Some(shortfall) } => {
-                write!(
+            Fate::Pending(State::Passed) => match shortfall {
+                None => write!(f, "accepted, takes effect when it is final"),
+                Some(shortfall) => write!(
                     f,
                     "accepted, does not take effect until {}",
                     quorum::describe_quorum_condition(shortfall)
-                )
-            }
-            ProposalStateCause::Outvoted { by, is_tie } => write!(
+                ),
+            },
+            Fate::Pending(State::Outvoted(by)) => write!(
                 f,
                 "{} changes the same name and {}. Propose this change again to apply it on top of that change",
                 by.short(),
                 if *is_tie { "has as much power and the smaller id" } else { "has more power" }
             ),
-            ProposalStateCause::Defeated => write!(f, "it can no longer get enough approval"),
-            ProposalStateCause::Waiting => {
-                write!(f, "this proposal builds on an earlier change that has not arrived here yet")
-            }
-            ProposalStateCause::Displaced(by) => {
+            Fate::Pending(State::Defeated) => write!(f, "it can no longer get enough approval"),
+            Fate::Pending(State::Waiting) => match other {
+                Some(parent) => {
+                    write!(f, "this proposal builds on {}, which is not in effect", parent.short())
+                }
+                None => write!(
+                    f,
+                    "this proposal builds on an earlier change that has not arrived here yet"
+                ),
+            },
+            Fate::Pending(State::Displaced(by)) => {
                 write!(f, "its author replaced it with {}", by.short())
             }
-            ProposalStateCause::Faulty(fault) => fault.fmt_with_names(f, people),
-            ProposalStateCause::Ended(outcome) => write!(f, "{outcome}"),
+            Fate::Pending(State::Faulty(fault)) => fault.fmt_with_names(f, people),
+            Fate::Ended(outcome) => write!(f, "{outcome}"),
+            Fate::Unknown => write!(f, "this node does not know how it has ended"),
         }
     }
 }

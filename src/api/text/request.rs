@@ -10,29 +10,13 @@ use super::{
 use crate::{
     change::OperationSubject,
     petition::{
-        Petition, PetitionPurpose, PetitionState,
+        Petition, PetitionPurpose, RequestProgress,
         mark::{LinkRequestStatus, TriageMark},
     },
-    proposal::ProposalState,
     sentence::{DescriptionNote, RichText, SentencePart},
     side_effect::SideEffect,
     zone_sender::ZoneSenderStatus,
 };
-
-/// How far a request is. It combines the request's state with the state of its proposal.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RequestProgress {
-    Replaced,
-    Withdrawn,
-    Refused,
-    NotDelivered,
-    BeingVotedOn,
-    /// The state of its proposal is unknown here.
-    Proposed,
-    Granted,
-    NotAccepted,
-    Other(PetitionState),
-}
 
 impl RequestProgress {
     pub fn label(self) -> &'static str {
@@ -51,24 +35,6 @@ impl RequestProgress {
 }
 
 impl Petition {
-    #[doc(hidden)]
-    pub fn progress(&self) -> RequestProgress {
-        use ProposalState::{Open, Passed, Ratified, Sealed, Waiting};
-        match (self.state, self.proposal_state) {
-            _ if self.is_replaced() => RequestProgress::Replaced,
-            (PetitionState::TakenUp, Some(Open | Waiting)) => RequestProgress::BeingVotedOn,
-            (PetitionState::TakenUp, None) if self.joins_as.is_none() => RequestProgress::Proposed,
-            (PetitionState::TakenUp, None | Some(Ratified | Passed | Sealed)) => {
-                RequestProgress::Granted
-            }
-            (PetitionState::TakenUp, _) => RequestProgress::NotAccepted,
-            (PetitionState::Refused, _) if self.is_withdrawn() => RequestProgress::Withdrawn,
-            (PetitionState::Refused, _) => RequestProgress::Refused,
-            (PetitionState::NotTaken, _) => RequestProgress::NotDelivered,
-            (state, _) => RequestProgress::Other(state),
-        }
-    }
-
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
     #[doc(hidden)]
     pub fn describe_goal(&self) -> String {

@@ -6,11 +6,11 @@ use djdns_base::{id::Id, key::PublicKey, time::lasted};
 use djdns_page::entry::RecordSets;
 
 use super::{
-    change::{describe, full_name, quote_user_text},
+    change::{describe, full_name, name_proposal, quote_user_text},
     sentence::{ReaderContext, format_number, format_number_with_noun, words},
 };
 use crate::{
-    change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense},
+    change::{ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, Requesters},
     review::{FinalChange, LentVote, MissingApprovals, Timeline, VoteSummary, Voter, VoterGroup},
     sentence::{ChangeReview, ReviewPayload, RichText, SentencePart, TimelinePayload},
 };
@@ -19,6 +19,7 @@ impl ChangeReview {
     pub fn of(change: ChangeDetails) -> ChangeReview {
         let description = describe(&change);
         let is_taken_back = change.withdrawal.is_some();
+        let requesters = change.requests.requesters.clone();
         let ChangeDetails { id, author, page, mut tense, content, previews, votes, diffs, .. } =
             change;
 
@@ -39,6 +40,7 @@ impl ChangeReview {
         ChangeReview {
             id,
             author,
+            requesters,
             tense,
             description,
             albums,
@@ -77,18 +79,26 @@ impl ChangeReview {
         self.votes.as_ref().is_some_and(|votes| votes.viewer_decides)
     }
 
-    /// The key of the person whose wish it is: its author, or after she has taken it back, a member who has approved it.
+    /// See [`ChangeDetails::shown_id`].
+    pub fn shown_id(&self) -> Id {
+        self.requesters.as_ref().and_then(|it| it.request).unwrap_or(self.id)
+    }
+
+    /// The key of the person whose wish it is: its requester, its author, or after she has taken it back, a member who has approved it.
     pub fn sponsor_key(&self) -> PublicKey {
+        if let Some(requester) = self.requesters.as_ref().and_then(Requesters::checked_key) {
+            return requester;
+        }
         match self.votes.as_ref().and_then(|votes| votes.agreed.named.first()) {
             Some(voter) if self.is_taken_back && self.tense != ChangeTense::Wanted => voter.key,
             _ => self.author,
         }
     }
 
-    /// "ann's proposal", or "ann's withdrawn proposal". The aim can follow.
+    /// "ann's proposal", "ann's withdrawn proposal" or "eve's request". The aim can follow.
     pub fn noun_phrase(&self) -> RichText {
-        let noun = if self.is_taken_back { " withdrawn proposal " } else { " proposal " };
-        words![SentencePart::Possessive(self.author), noun]
+        let author = SentencePart::Possessive(self.author);
+        name_proposal(author, self.requesters.as_ref(), self.is_taken_back)
     }
 
     /// The keys of its author, its voters and the people in its sentences, with repeats.
@@ -100,7 +110,14 @@ impl ChangeReview {
     }
 
     pub fn sentence(&self, reader: ReaderContext<'_>) -> RichText {
-        self.description.sentence(self.sponsor_key(), self.tense, reader)
+        let Some(Requesters { named, more, is_checked, .. }) = &self.requesters else {
+            return self.description.sentence(&[self.sponsor_key()], 0, self.tense, reader);
+        };
+        let sentence = self.description.sentence(named, *more, self.tense, reader);
+        if *is_checked {
+            return sentence;
+        }
+        words!["According to ", SentencePart::Person(self.author), ", ", sentence]
     }
 
     /// The sentence, and then a line for each part and each note.
@@ -225,15 +242,7 @@ impl VoteSummary {
                 vec![words!["About ", votes(*least, *most), ". Lent votes can change that number."]]
             }
             Some(MissingApprovals::Between { least, most, .. }) if least == most => {
-                let from = match *least {
-                    _ if self.missing.more > 0 => RichText::default(),
-                    all if all == self.missing.len() => {
-                        words![", from ", self.missing.format_names("and")]
-                    }
-                    1 => words![", from ", self.missing.format_names("or")],
-                    _ => words![", from any of ", self.missing.format_names("and")],
-                };
-                vec![words![votes(*least, *most), from, "."]]
+                vec![words![votes(*least, *most), name_awaited_voters(&self.missing, *least), "."]]
             }
             Some(MissingApprovals::Between { least, most, enough }) => {
                 let mut sentences = vec![words![votes(*least, *most), ", depending on who votes."]];
@@ -270,6 +279,21 @@ impl VoteSummary {
     }
 }
 
+/// ", from a or b", if any `needed` of the missing votes are enough. A member who has lent her vote is not asked for it.
+fn name_awaited_voters(missing: &VoterGroup, needed: usize) -> RichText {
+    let named = missing.named.iter().filter(|voter| voter.lends_to.is_empty());
+    let able = VoterGroup { named: named.cloned().collect(), more: 0 };
+    match needed {
+        _ if missing.more > 0 => RichText::default(),
+        _ if needed > able.len() => {
+            ", but too few members are left who have not lent theirs".into()
+        }
+        _ if needed == able.len() => words![", from ", able.format_names("and")],
+        1 => words![", from ", able.format_names("or")],
+        _ => words![", from any of ", able.format_names("and")],
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -303,6 +327,14 @@ mod tests {
         assert_eq!(
             outlook(group(&[], 299_998), 90_028, 90_028, &[]),
             "90,028 more votes are needed."
+        );
+
+        let mut lent = three();
+        lent.named[0].lends_to.push(key("b"));
+        assert_eq!(outlook(lent.clone(), 1, 1, &[]), "1 more vote is needed, from b or c.");
+        assert_eq!(
+            outlook(lent, 3, 3, &[]),
+            "3 more votes are needed, but too few members are left who have not lent theirs."
         );
     }
 }

@@ -217,19 +217,25 @@ impl ChangeDescription {
     }
 
     /// The sentence, without a full stop. [`ChangeDescription::parts`] and the notes must be shown with it.
+    ///
+    /// Its subject are these people, and so many `more`.
     pub fn sentence(
         &self,
-        author: PublicKey,
+        people: &[PublicKey],
+        more: usize,
         tense: ChangeTense,
         reader: ReaderContext<'_>,
     ) -> RichText {
         let verb = match tense {
-            ChangeTense::Wants if reader.is(&author) => " want ",
+            ChangeTense::Wants if people.len() > 1 || people.iter().any(|key| reader.is(key)) => {
+                " want "
+            }
             ChangeTense::Wants => " wants ",
             ChangeTense::Wanted => " wanted ",
             ChangeTense::Done => " ",
         };
-        let mut text = words![SentencePart::Person(author), verb];
+        let subject = people.iter().map(|key| SentencePart::Person(*key).into());
+        let mut text = RichText::list(subject, more, "and").and(verb);
         let summary = self.summary_clause();
         let clauses = if summary.is_some() { summary.as_slice() } else { &self.clauses };
         for (n, clause) in clauses.iter().enumerate() {
@@ -297,7 +303,8 @@ pub(crate) mod tests {
         change
             .clauses
             .push(Clause::act("remove", words![SentencePart::Possessive(key("me")), " site"]));
-        let line = |author, tense| change.sentence(key(author), tense, reader()).line(reader());
+        let line =
+            |author, tense| change.sentence(&[key(author)], 0, tense, reader()).line(reader());
         assert_eq!(
             line("ben", ChangeTense::Wants),
             "ben wants a to point to b, and to remove your site"
@@ -310,7 +317,7 @@ pub(crate) mod tests {
         assert!(change.parts(ChangeTense::Wants).is_empty());
 
         change.clauses.push(Clause::act("admit", "cleo".into()));
-        let sentence = change.sentence(key("ben"), ChangeTense::Wanted, reader());
+        let sentence = change.sentence(&[key("ben")], 0, ChangeTense::Wanted, reader());
         assert_eq!(sentence.line(reader()), "ben wanted to make 3 changes");
         let parts: Vec<String> =
             change.parts(ChangeTense::Wants).iter().map(|part| part.line(reader())).collect();

@@ -25,7 +25,7 @@ impl UndoCandidate {
     /// "ann's proposal 1f2e3d4c in ourclub is to …".
     pub fn subject_by_id(&self) -> RichText {
         let noun = ChangeReview::of(self.proposal.clone()).noun_phrase();
-        self.subject_after(words![noun, self.proposal.id.short()])
+        self.subject_after(words![noun, self.proposal.shown_id().short()])
     }
 
     fn subject_after(&self, noun: RichText) -> RichText {
@@ -104,7 +104,7 @@ impl UndoCandidate {
             return None;
         }
 
-        let id = self.proposal.id.short();
+        let id = self.proposal.shown_id().short();
         let club = quote_page_name(&self.proposal.page.name);
         match self.proposal.withdrawal {
             Some(WithdrawalKind::Replaced) => Some(format!(
@@ -128,7 +128,7 @@ impl UndoCandidate {
     pub fn remedy(&self) -> Option<String> {
         let UndoStep::Impossible(hindrance) = &self.step else { return None };
         let club = quote_page_name(&self.proposal.page.name);
-        let id = self.proposal.id.short();
+        let id = self.proposal.shown_id().short();
         Some(match hindrance {
             UndoBlocker::NeverPassed | UndoBlocker::AlreadyUndone => return None,
             UndoBlocker::ChangedSince(Some(later)) => {

@@ -256,7 +256,10 @@ fn submit_decision(
         Some(proposal) => {
             format!("you {verb} {}", propose::describe_proposal_state(proposal, known.people()))
         }
-        None => format!("you {verb} the batch {}", item.id.short()),
+        None => {
+            let id = tally.batches.first().map_or(item.id, djdns_client::Batch::shown_id);
+            format!("you {verb} the batch {}", id.short())
+        }
     });
     Ok(())
 }

@@ -36,7 +36,7 @@ pub(super) fn render(
         for change in &page.changes {
             out += &cards.render_final_change(change);
             if change.can_undo {
-                let id = change.review.id.short();
+                let id = change.review.shown_id().short();
                 let undo = format!("To undo it: `djdns propose {selector} revert {id}`");
                 out += &format!("  {}\n", style.paint(TextColor::Dim, &undo));
             }

@@ -26,6 +26,12 @@ pub struct ProposalJson<'a> {
     id: Id,
     track: u8,
     author: PublicKey,
+    /// The request that it carries out. Text shows this id in place of `id`, and commands take both.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<Id>,
+    /// The one person who has asked for it, if this node has checked it against her signed request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    requester: Option<PublicKey>,
     owner: String,
     change: String,
     diff: Vec<String>,
@@ -63,6 +69,8 @@ impl<'a> From<&'a Proposal> for ProposalJson<'a> {
             id: proposal.id,
             track: proposal.track,
             author: proposal.author,
+            request: proposal.request,
+            requester: proposal.requester,
             owner: owner.map_or_else(|| ROSTER_OWNER.to_owned(), ToString::to_string),
             change: proposal.subject.to_string(),
             diff: to_strings(&proposal.lines),
@@ -131,6 +139,12 @@ impl<'a> From<&'a Vote> for VoteJson<'a> {
 pub(crate) struct BatchJson {
     id: Id,
     author: PublicKey,
+    /// The request that it carries out. Text shows this id in place of `id`, and commands take both.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<Id>,
+    /// The one person who has asked for it, if this node has checked it against her signed request.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    requester: Option<PublicKey>,
     operations: usize,
     states: Vec<(&'static str, usize)>,
     approve_least: Power,
@@ -165,6 +179,8 @@ impl From<&Batch> for BatchJson {
         BatchJson {
             id: batch.id,
             author: batch.author,
+            request: batch.request,
+            requester: batch.requester,
             operations: batch.size(),
             states: batch.states.iter().map(|(state, count)| (state.as_str(), *count)).collect(),
             approve_least: batch.approving[0],

@@ -166,7 +166,7 @@ pub(super) fn show(context: &mut CommandContext, club: &str, key: Option<&str>) 
         let sentence = review.sentence(reader).line(reader);
         out += &format_list_item(&format!(
             "{sentence} ({})\n{}",
-            review.id.short(),
+            review.shown_id().short(),
             vote.describe().line(reader)
         ));
     }

@@ -80,7 +80,8 @@ impl<'a> TerminalCardRenderer<'a> {
         } else {
             "is the batch with this change. One vote decides all its changes"
         };
-        Some(self.render_operation_with(operation, review, &format!("{} {state}", batch.short())))
+        let id = self.reviews.get(batch).map_or(batch, ChangeReview::shown_id).short();
+        Some(self.render_operation_with(operation, review, &format!("{id} {state}")))
     }
 
     fn render_single_operation(&self, operation: &Proposal) -> Option<String> {
@@ -108,10 +109,11 @@ impl<'a> TerminalCardRenderer<'a> {
     fn render_conflicts(&self, item: VotableItem<'_>) -> String {
         let mut out = String::new();
         for rival in item.rivals() {
-            let author = self.known.display_name(&rival.author);
-            let id = rival.listed_id().short();
+            let person = self.known.display_name(&rival.requester.unwrap_or(rival.author));
+            let noun = if rival.requester.is_some() { "request" } else { "proposal" };
+            let id = rival.shown_id().short();
             let conflict = format!(
-                "This conflicts with {author}'s proposal {id}. Only one of them can become final."
+                "This conflicts with {person}'s {noun} {id}. Only one of them can become final."
             );
             out += &self.render_indented_lines(TextColor::Notice, &conflict);
         }
@@ -120,7 +122,7 @@ impl<'a> TerminalCardRenderer<'a> {
 
     fn render_batch(&self, page: &str, batch: &Batch) -> Option<String> {
         let mut out = self.render_change(self.reviews.get(batch.id)?);
-        let id = batch.id.short();
+        let id = batch.shown_id().short();
         if batch.size() > REVIEW_PARTS_MAX {
             let all = format!(
                 "To list every change: `djdns proposals {} --batch {id}`",
@@ -192,7 +194,7 @@ impl<'a> TerminalCardRenderer<'a> {
     /// A row of the timeline: the change, its votes, and when it became final.
     pub(crate) fn render_final_change(&self, change: &FinalChange<ChangeReview>) -> String {
         let since = since(change.time.0, clock::now());
-        let state = format!("{} is final since {since}", change.review.id.short());
+        let state = format!("{} is final since {since}", change.review.shown_id().short());
         let known = &self.known.with_replaced_keys(&change.replaced_keys);
         TerminalCardRenderer { known, ..*self }.render_change(&change.review)
             + &self.render_indented_lines(TextColor::Dim, &state)
@@ -218,7 +220,7 @@ impl<'a> TerminalCardRenderer<'a> {
         &self,
         ObjectedProposal { page, review, .. }: &ObjectedProposal,
     ) -> String {
-        let id = review.id.short();
+        let id = review.shown_id().short();
         let withdraw = format!("djdns vote {} {id} --withdraw", quote_page_name(page));
         let last_line = format!(
             "{id} waits for votes. Correct it with a new change, or take it back: `{withdraw}`"
@@ -235,7 +237,7 @@ impl<'a> TerminalCardRenderer<'a> {
         let is_accepted = review.votes.as_ref().is_some_and(|votes| votes.is_accepted);
         let state =
             if is_accepted { "has its votes, and is not final yet" } else { "waits for votes" };
-        let last_line = format!("{} {state}", review.id.short());
+        let last_line = format!("{} {state}", review.shown_id().short());
         format!(
             "- {}{}",
             self.render_change(review),
@@ -264,7 +266,7 @@ impl<'a> TerminalCardRenderer<'a> {
 
 /// The id of a proposal and its state.
 pub(crate) fn format_id_and_state(operation: &Proposal) -> String {
-    let id = operation.id.short();
+    let id = operation.shown_id().short();
     let state = standing::describe_proposal_state(operation.state, operation.expires_in);
     match operation.state {
         ProposalState::Open if operation.is_stranded => {

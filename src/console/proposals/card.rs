@@ -166,9 +166,9 @@ impl CardRenderer<'_, '_> {
         html! {
             @for rival in item.rivals() {
                 (notice(StatusTone::Dim, "", html! { p {
-                    (voice.render_text(&words!["This conflicts with ", SentencePart::Possessive(rival.author), " "]))
+                    (voice.render_text(&words!["This conflicts with ", SentencePart::Possessive(rival.requester.unwrap_or(rival.author)), " "]))
                     a href={ "#p" (rival.listed_id().short()) } {
-                        "proposal "
+                        @if rival.requester.is_some() { "request " } @else { "proposal " }
                         @match self.reviews.get(rival.listed_id()) {
                             Some(other) => { (voice.render_proposal_purpose(other)) }
                             None => { (render_untrusted_text(&rival.subject.in_plain_words(self.console.people))) }
@@ -182,7 +182,7 @@ impl CardRenderer<'_, '_> {
 
     /// Warnings, and what an operation waits for besides votes.
     fn render_warnings(&self, operation: &Proposal) -> Html {
-        use ProposalState::{Faulty, Outvoted, Passed, Ratified, Waiting, Withdrawn};
+        use ProposalState::{Faulty, Outvoted, Passed, Ratified, Withdrawn};
         let state = operation.state;
         let reader = ReaderContext::new(self.console.people);
         let due = operation.seal_due.filter(|due| *due > self.console.now);
@@ -200,9 +200,8 @@ impl CardRenderer<'_, '_> {
                 }
                 Outvoted => { p .dim .small { "Another change of the same name takes precedence. To apply this change as well, propose it again." } }
                 Withdrawn => { p .dim .small { "An approval opens this proposal again." } }
-                Waiting | Faulty => {
-                    @let title = if state == Waiting { "This waits for another change" } else { "This change is not possible" };
-                    (notice(StatusTone::Dim, title, collapsible("Details", html! { p { (render_sentence(&operation.cause.to_string())) } })))
+                Faulty => {
+                    (notice(StatusTone::Dim, "This change is not possible", collapsible("Details", html! { p { (render_sentence(&operation.cause.to_string())) } })))
                 }
                 _ => {}
             }
@@ -212,7 +211,7 @@ impl CardRenderer<'_, '_> {
     /// The command that decides the item, for users who can run it.
     fn render_cli_command(&self, item: VotableItem<'_>) -> Html {
         let page = strip_root_dot(self.place.page);
-        let id = item.id().short();
+        let id = self.reviews.get(item.id()).map_or(item.id(), ChangeReview::shown_id).short();
         match item {
             _ if self.console.keys.is_some() && self.place.seats.is_empty() => html! {},
             _ if item.is_stranded() => html! {},

@@ -15,7 +15,7 @@ use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, machines::MachineList};
 use djdns_node::Node;
 use djdns_peers::PeersService;
-use djdns_store::files::{FileSpec, OLD_MACHINE};
+use djdns_store::files::FileSpec;
 
 use super::{Api, grants, survey::NodeSurvey};
 use crate::handle::DaemonHandle;
@@ -29,7 +29,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     match problems.last_mut().map(|last| &mut last.kind) {
         Some(ProblemKind::AfterRestore { is_last, .. }) => *is_last = true,
         // The next call tries again.
-        None if api.daemon.is_some() => _ = api.node.store.save(OLD_MACHINE, &[]),
+        None if api.daemon.is_some() => _ = api.node.dismiss_restored_machine_setup(),
         _ => {}
     }
     problems
@@ -51,7 +51,7 @@ pub(super) fn missing_secrets(
     old: &OldMachineSetup,
 ) -> impl Iterator<Item = &'static FileSpec> {
     let left_out = old.left_out.iter().filter_map(|name| FileSpec::for_path(name));
-    left_out.filter(move |file| !api.node.store.has_file(file))
+    left_out.filter(move |file| !api.node.has_file(file))
 }
 
 /// The steps that need no other participant.

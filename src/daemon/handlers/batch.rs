@@ -12,7 +12,7 @@ use djdns_governance::{
 };
 use djdns_node::Node;
 
-use super::{operations, quorum::SeatAvailability};
+use super::{fates, operations, quorum::SeatAvailability};
 
 /// The number of operations that are listed with a batch (choice: a few lines).
 pub(super) const LISTED_OPERATIONS_MAX: usize = 3;
@@ -61,7 +61,7 @@ pub(crate) fn report_all_batches(
 
 /// The signed statement with this id, open or closed.
 pub(crate) fn find_statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
-    page.batch(id).cloned().or_else(|| operations::read_statement(node, id))
+    page.batch(id).cloned().or_else(|| node.stored_statement(&page.page().id(), id))
 }
 
 /// The state of a batch's operations, with the range of their votes.
@@ -74,7 +74,7 @@ pub(crate) fn report_batch(
 ) -> Batch {
     let mut states: BTreeMap<&str, (ProposalState, usize)> = BTreeMap::new();
     for id in ids {
-        let state = operations::find_operation_state(page, id).unwrap_or(ProposalState::Unknown);
+        let state = fates::find_state(node, page, id).unwrap_or(ProposalState::Unknown);
         states.entry(state.as_str()).or_insert((state, 0)).1 += 1;
     }
     let tallies: Vec<Tally> = ids.iter().filter_map(|id| find_tally(page, id)).collect();
@@ -93,6 +93,8 @@ pub(crate) fn report_batch(
     Batch {
         id: batch.id(),
         author: batch.author(),
+        request: None,
+        requester: None,
         states: states.into_values().collect(),
         approving: range(|tally| tally.approve),
         rejecting: range(|tally| tally.reject),

@@ -268,6 +268,9 @@ fn explain_entry(api: Api<'_>, page: &Governance, owner: Owner, explained: &mut 
     let report = |proposal: &Proposal| operations::report_open_operation(page, &seats, proposal);
     let mut operations: Vec<Reported> = entry().map(report).collect();
 
+    // A damaged log must not keep a name from being explained. The authors are then named in place of the requesters.
+    _ = super::review::requesters::add_to_reports(api, page, &mut [], &mut operations);
+
     // Each report knows only its own operation.
     for operation in &mut operations {
         let batch = operation.batch.and_then(|batch| AgendaItem::find(page, &batch));

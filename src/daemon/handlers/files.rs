@@ -1,8 +1,6 @@
 //! Handles requests about the stored files.
 
 use djdns_api::{control::calls, files::FilesReport};
-use djdns_node::sentence;
-use djdns_store::files::OLD_MACHINE;
 
 use super::{Api, after_restore, registry::Handlers};
 
@@ -27,7 +25,7 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::DismissRestore| {
         cx.node.check_files();
-        cx.node.store.save(OLD_MACHINE, &[]).map_err(sentence)?;
+        cx.node.dismiss_restored_machine_setup()?;
         Ok(report_files(cx.api))
     });
 }
@@ -35,7 +33,7 @@ pub(super) fn register(handlers: &mut Handlers) {
 fn report_files(api: Api<'_>) -> FilesReport {
     let node = api.node;
     let mut steps = Vec::from_iter(after_restore::find_unconfirmed_access(node));
-    let lost = node.store.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
+    let lost = node.lost_files().into_iter().map(|lost| (lost.file, lost.fingerprint));
     let mut wanted: Vec<_> = lost.collect();
     if let Some(old) = node.restored_machine_setup() {
         wanted.extend(after_restore::missing_secrets(api, &old).map(|file| (file, None)));

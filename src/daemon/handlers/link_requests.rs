@@ -7,7 +7,7 @@ use djdns_api::{
 };
 use djdns_base::id::Id;
 use djdns_governance::{Governance, known_seal::KnownSeal};
-use djdns_node::{Node, sentence};
+use djdns_node::Node;
 use djdns_store::page_files::PageFile;
 
 use super::{link_checks::proposed_link, link_seals, petitions};
@@ -35,11 +35,11 @@ pub(super) fn record_requested_seal(
     known: KnownSeal,
 ) -> Result<(), Failure> {
     let text = known.to_string();
-    node.store.set_page_file(page, PageFile::AskedSeal, Some(text.as_bytes())).map_err(sentence)
+    node.save_page_file(page, PageFile::AskedSeal, text.as_bytes())
 }
 
 fn last_requested_seal(node: &Node, page: &Id) -> Option<KnownSeal> {
-    let text = node.store.read_page_file(page, PageFile::AskedSeal)?;
+    let text = node.read_page_file(page, PageFile::AskedSeal)?;
     str::from_utf8(&text).ok()?.parse().ok()
 }
 

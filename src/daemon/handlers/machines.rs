@@ -66,16 +66,25 @@ fn report_next_seal(
     let progress = api.node.seal_progress(&page.page().id());
     let sealed = Timestamp(page.page().head().time);
     let is_possible = seats.can_reach_quorum();
+    let is_on = |node: &RawKey| PublicKey::admit(*node).is_ok_and(|node| seats.is_on(page, &node));
     let mut nodes: BTreeSet<RawKey> = match progress.as_ref().map(|progress| &progress.awaited) {
         Some(AwaitedEvent::Votes(nodes)) => nodes.iter().copied().collect(),
+        // The proposer is on, and waits for the machines that are off.
+        Some(AwaitedEvent::Proposal { node: Some(node), .. })
+            if is_on(node) && waiting > 0 && seats.are_too_few_on(page) =>
+        {
+            page.speakers_owners_first().map(|speaker| speaker.node.raw()).collect()
+        }
         Some(AwaitedEvent::Proposal { node, .. }) => node.iter().copied().collect(),
         None => BTreeSet::new(),
     };
-    nodes.remove(&api.node.key().raw());
+
+    // Only a person who can switch a machine on is named.
     let listed = if waiting > 0 { nodes.len().min(REVIEW_PEOPLE_MAX) } else { 0 };
     let awaited = page
         .speakers_owners_first()
-        .filter(|speaker| nodes.remove(&speaker.node.raw()))
+        .filter(|speaker| !page.is_seat_lent(&speaker.participant))
+        .filter(|speaker| nodes.remove(&speaker.node.raw()) && !seats.is_on(page, &speaker.node))
         .take(listed);
     NextSealStatus {
         waiting,

@@ -191,7 +191,7 @@ fn list_removed_members_grants(api: Api<'_>, page: &Governance) -> Vec<RemovedMe
     let renewed = api.node.migrated_from(&page.page().id()).map(|(_, since)| since.0);
     let is_recent = |former: &FormerMember| match former.height {
         Some(0) => renewed.is_some_and(|since| since >= begin),
-        height => page.known_seals().any(|seal| Some(seal.height) == height && seal.time >= begin),
+        height => page.first_seal_since(begin).is_some_and(|first| Some(first.height) <= height),
     };
 
     let mut recent = api.node.former_members(page);

@@ -1,10 +1,7 @@
 //! Finds the recent admissions and removals of the user's keys. They are read from the pages, so nothing is stored for them.
 
 use djdns_api::news::{ClubNews, MembershipEvent, NewsItem, NewsKind};
-use djdns_base::{
-    key::{PublicKey, RawKey},
-    time::Timestamp,
-};
+use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{Governance, operation::RosterChange};
 use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 
@@ -34,8 +31,7 @@ fn find_newest_member_change(
     keys: &[PublicKey],
 ) -> Option<NewsItem> {
     let now = node.timestamp();
-    let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + SUPERSEDED_TOLD);
-    let oldest_height = recent.map(|head| head.height).min()?;
+    let oldest_height = page.first_seal_since((now - SUPERSEDED_TOLD).0)?.height;
     let own = |raw: RawKey| keys.iter().find(|key| key.raw() == raw);
 
     let mut changes =

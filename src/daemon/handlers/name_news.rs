@@ -12,7 +12,7 @@ use djdns_api::{
     news::{ClubNews, NameEvent, NewsItem, NewsKind},
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_governance::{Governance, history::Outcome};
+use djdns_governance::Governance;
 use djdns_node::{
     Node,
     limits::SUPERSEDED_TOLD,
@@ -112,8 +112,10 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNe
 
 /// When an operation took effect, or arrived here if that was later.
 fn decision_time(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
-    let height = page.outcome(operation).map(Outcome::height);
-    let sealed = page.known_seals().find(|head| Some(head.height) == height).map(|head| head.time);
+    let sealed = node.records(&page.page().id()).ok().and_then(|records| {
+        let outcome = records.outcome(operation).ok()??;
+        Some(records.seal(outcome.height()).ok()??.time.0)
+    });
     let stored = requested::statement_stored_at(node, &page.page().id(), operation);
 
     sealed.max(stored).map(Timestamp)

@@ -191,7 +191,7 @@ pub fn release_name(node: &Node, name: &Name) -> Result<ClaimReport, Failure> {
         delete_page_entries(node, &key)?;
     }
     node.remove_name_key(&key.page())?;
-    if before.state == ClaimState::NotGranted && node.store.has(&key.page()) {
+    if before.state == ClaimState::NotGranted && node.has_log(&key.page()) {
         node.remove_page(&key.page()).map_err(sentence)?;
     }
     Ok(before)
@@ -317,7 +317,7 @@ pub fn find_problems(node: &Node) -> Vec<Problem> {
     let mut problems = Vec::new();
     match node.name_keys() {
         // The list of lost files has this problem.
-        Err(_) if node.store.is_file_lost(files::NAME_KEYS) => {}
+        Err(_) if node.is_file_lost(files::NAME_KEYS) => {}
         Err(failure) => {
             problems.push(NameProblem::KeysUnreadable { cause: failure.to_string() }.into());
         }

@@ -3,22 +3,18 @@
 use std::collections::BTreeMap;
 
 use djdns_base::{
-    id::{Id, Kind},
+    id::Id,
     key::{PublicKey, RawKey},
 };
 use djdns_governance::{
     Governance,
     operation::{Register, RosterChange},
     petition::inbox::Fate,
-    statement::Statement,
 };
-use djdns_node::{Node, log::rewrite::decode_seal_record, petitions::inbox};
-use djdns_store::Cursor;
+use djdns_node::{Node, petitions::inbox};
 
-/// The newest changes of the roster in which names are looked for, and the ballots of each (choice: a newcomer has a
-/// presence within days, and a club has few voters).
+/// The newest changes of the roster in which names are looked for (choice: a newcomer has a presence within days).
 const CHANGES_READ_MAX: usize = 8;
-const BALLOTS_READ_MAX: usize = 32;
 
 /// Keys with their names. The request to join has the name. A node without the request finds it in the proposer's vote.
 pub(super) fn list_newcomer_names(
@@ -28,14 +24,12 @@ pub(super) fn list_newcomer_names(
     let mut names: BTreeMap<RawKey, String> = list_admitted_names(node, page).into_iter().collect();
     for proposal in page.proposals_on(&Register::Roster) {
         if let Some(RosterChange::Add(new)) = proposal.roster_change() {
-            let author = proposal.statement().author();
-            let id = proposal.statement().id();
-            names.extend(
-                proposal
-                    .vote_by(&author)
-                    .and_then(|cast| read_name_from_ballot(&cast.ballot, &id))
-                    .map(|name| (new.key, name)),
-            );
+            let vote = proposal.author_vote().map(|cast| &cast.ballot);
+            let is_direct = vote
+                .and_then(|ballot| ballot.as_ballot()?.choice(&proposal.statement().id()))
+                .is_some();
+            let name = proposal.author_reason().marks.newcomer.filter(|_| is_direct);
+            names.extend(name.map(|name| (new.key, name)));
         }
     }
     // A proposal that adds a member again must not rename that member.
@@ -54,13 +48,12 @@ pub(super) fn list_newcomer_names(
     names.into_iter().filter_map(|(key, name)| Some((PublicKey::admit(key).ok()?, name)))
 }
 
-/// The participants without a presence, with the names in the votes that their seals list.
+/// The participants without a presence, with the names in their proposers' votes.
 fn list_admitted_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> {
     let id = page.page().id();
     let roster = page.page().roster();
     let is_nameless = |key: &PublicKey| roster.power(key).is_some() && page.presence(key).is_none();
-    let has_changed = page.outcome(&page.page().roster_version()).is_some();
-    if !has_changed || page.presences().count() >= roster.len() {
+    if page.presences().count() >= roster.len() {
         return Vec::new();
     }
     let named = node.roster_changes(page).take(CHANGES_READ_MAX).filter_map(|sealed| {
@@ -70,35 +63,15 @@ fn list_admitted_names(node: &Node, page: &Governance) -> Vec<(RawKey, String)> 
             _ => return None,
         };
         PublicKey::admit(key).ok().filter(is_nameless)?;
-        let head = page.known_seals().find(|head| Some(head.height) == sealed.height)?;
-        let ballots =
-            decode_seal_record(&node.store.find_in(&id, &head.seal).ok()??)?.contents.ballots;
-        let mut ballots = ballots
-            .iter()
-            .take(BALLOTS_READ_MAX)
-            .filter_map(|ballot| node.stored_statement(&id, ballot));
-        Some((key, ballots.find_map(|ballot| read_name_from_ballot(&ballot, &sealed.id))?))
+        Some((key, find_proposed_name(node, &id, &sealed.id)?))
     });
     named.collect()
 }
 
-/// The name in the proposer's vote on an admission that may have ended. Reads the whole log.
-pub(super) fn find_name_in_log(node: &Node, page: &Id, operation: &Id) -> Option<String> {
-    let proposer = node.stored_statement(page, operation)?.author();
-    let mut name = None;
-    let read = node.store.read(page, Cursor::START, &mut |record| {
-        if name.is_none()
-            && Kind::from_tag(record.kind) == Some(Kind::Ballot)
-            && let Ok(ballot) = Statement::reopen(&record.bytes)
-            && ballot.author() == proposer
-        {
-            name = read_name_from_ballot(&ballot, operation);
-        }
-    });
-    read.ok().and(name)
-}
+/// The name in the proposer's vote on an admission that may have ended. Without it, the newcomer appears as her key.
+pub(super) fn find_proposed_name(node: &Node, page: &Id, operation: &Id) -> Option<String> {
+    let vote = node.records(page).ok()?.proposal(operation).ok()??.author_vote?;
 
-fn read_name_from_ballot(statement: &Statement, operation: &Id) -> Option<String> {
-    statement.as_ballot()?.choice(operation)?;
-    statement.reason().marks.newcomer
+    // A vote on a batch names none of its newcomers.
+    vote.reason.marks.newcomer.filter(|_| vote.target == *operation)
 }

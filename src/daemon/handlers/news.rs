@@ -3,33 +3,27 @@
 pub(super) mod decisions;
 
 use std::{
-    collections::{BTreeMap, HashMap, HashSet},
+    collections::{BTreeMap, HashMap},
     time::Duration,
 };
 
 use djdns_api::{
     control::calls,
     failure::Failure,
-    news::{
-        ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine, ProposalVerdict,
-        RequestOutcome,
-    },
-    petition::{Petition, PetitionState},
+    news::{ClubNews, NewsItem, NewsKind, NewsSection, OwnSealingMachine},
+    petition::{Petition, PetitionState, RequestProgress},
     proposal::ProposalState,
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
-    Governance, Proposal, State, agenda,
-    agenda::AgendaItem,
-    history::{EndedOperation, Outcome},
-    operation::Track,
-    statement::Statement,
-    tally::Tally,
+    Governance, Proposal, State, agenda, agenda::AgendaItem, history::EndedOperation,
+    operation::Track, statement::Statement, tally::Tally,
 };
+use djdns_history::{Fate, Records};
 use djdns_node::Node;
 
 use super::{
-    Api, absences, copied_home, membership_news, name_news, objections, overridden_votes,
+    Api, absences, copied_home, fates, membership_news, name_news, objections, overridden_votes,
     people::own_proposals,
     petitions,
     quorum::{NodeAttendance, SeatAvailability},
@@ -48,8 +42,8 @@ const PEER_SEARCH_SECONDS: Duration = Duration::from_secs(60);
 /// The most clubs, and the most proposals of each (choice: far more than a person reads).
 const CLUBS_MAX: usize = 32;
 const ITEMS_MAX: usize = 1000;
-/// The most ended batches that are read from the log of a page (choice).
-const BATCHES_MAX: usize = 64;
+/// The newest ended proposals of a page whose results are news (choice: a month of a busy club, in milliseconds).
+const ENDED_MAX: usize = 256;
 /// The most members whose missing machines are named (choice: one line).
 const OFFLINE_MEMBERS_MAX: usize = 4;
 
@@ -68,7 +62,7 @@ pub(super) fn register(handlers: &mut Handlers) {
                 NewsSection::Membership => membership_news::collect_news(cx.node, &keys),
                 NewsSection::Objections => objections::collect_news(cx.node, &keys),
                 NewsSection::OutvotedObjections => objections::collect_outvoted(cx.node, &keys)?,
-                NewsSection::OverriddenVotes => overridden_votes::collect_news(cx.node, &keys),
+                NewsSection::OverriddenVotes => overridden_votes::collect_news(cx.node, &keys)?,
             });
         }
         Ok(clubs)
@@ -102,7 +96,7 @@ pub fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, F
             .copied()
             .filter(|key| absences::should_ask_to_vote(api, &page, key))
             .collect();
-        let mut items = collect_proposal_news(node, &page, &own, &asked);
+        let mut items = collect_proposal_news(node, &page, &own, &asked)?;
         items.extend(setbacks.iter().filter(|proposal| proposal.page == id).map(|proposal| {
             NewsItem { id: proposal.change.id, kind: NewsKind::Setback(Box::new(proposal.clone())) }
         }));
@@ -147,10 +141,10 @@ fn add_request_answers(
             && now < request.expires_at + ANSWER_NEWS_SECONDS
     });
     for request in own.into_iter().take(ITEMS_MAX) {
-        let Some(answer) = to_request_answer(&request) else { continue };
-        let Petition { id, page, page_id, owner: name, parts, .. } = request;
+        let Some(progress) = find_answer(&request) else { continue };
+        let Petition { id, page, page_id, owner: name, parts, reason, .. } = request;
         let more = parts.len().saturating_sub(1);
-        let item = NewsItem { id, kind: NewsKind::Answered { name, more, answer } };
+        let item = NewsItem { id, kind: NewsKind::Answered { name, more, progress, reason } };
         match clubs.iter_mut().find(|club| club.page_id == page_id) {
             Some(club) => club.items.push(item),
             None => clubs.push(ClubNews { page, page_id, items: vec![item] }),
@@ -159,24 +153,23 @@ fn add_request_answers(
     Ok(())
 }
 
-fn to_request_answer(request: &Petition) -> Option<RequestOutcome> {
-    use ProposalState::*;
-    Some(match (request.state, request.proposal_state) {
-        (PetitionState::Refused, _) if request.is_withdrawn() => return None,
-        (PetitionState::Refused, _) => RequestOutcome::Refused(request.reason.clone()),
-        (PetitionState::Expired, _) => RequestOutcome::Expired,
-        (PetitionState::TakenUp, Some(Ratified | Passed | Sealed)) => RequestOutcome::Granted,
-        // The later request brings its own news.
-        _ if request.is_replaced() => return None,
-        (PetitionState::TakenUp, Some(Open)) => RequestOutcome::Proposed,
-        (PetitionState::TakenUp, Some(Withdrawn | Displaced)) => RequestOutcome::Rejected,
+/// How far a request is, if that is news. A later request that has replaced it brings its own news.
+fn find_answer(request: &Petition) -> Option<RequestProgress> {
+    let progress = request.progress();
+    let is_news = match progress {
+        RequestProgress::Granted
+        | RequestProgress::Refused
+        | RequestProgress::Other(PetitionState::Expired) => true,
+        RequestProgress::BeingVotedOn => request.proposal_state == Some(ProposalState::Open),
         // An outvoted proposal may be one of several that grant the request.
-        (PetitionState::TakenUp, Some(Defeated | Faulty | Superseded | Expired | Dropped)) => {
-            RequestOutcome::Rejected
-        }
-        _ => return None,
-    })
+        RequestProgress::NotAccepted => request.proposal_state != Some(ProposalState::Outvoted),
+        _ => false,
+    };
+    is_news.then_some(progress)
 }
+
+/// The batch of each operation that has one, with the batch's size.
+type BatchIndex = HashMap<Id, (Id, usize)>;
 
 /// The news about open and recently ended proposals. A batch counts as one proposal. Only `asked` are asked to vote,
 /// and hear of other members' decisions.
@@ -185,39 +178,21 @@ fn collect_proposal_news(
     page: &Governance,
     own: &[PublicKey],
     asked: &[PublicKey],
-) -> Vec<NewsItem> {
+) -> Result<Vec<NewsItem>, Failure> {
+    let records = node.records(&page.page().id())?;
+    let agenda = agenda::list_items(page);
+
     // A new member's machine fetches the history from before her admission, which is no news for her.
     let admitted_at = node.first_admission(page, own).and_then(|admission| admission.height);
-    let mut heights: HashSet<u64> = page.known_seals().map(|head| head.height).collect();
-    heights.retain(|height| admitted_at.is_none_or(|admitted_at| *height > admitted_at));
+    let oldest = page.first_seal_since(0).map_or(0, |head| head.height);
+    let lowest = admitted_at.map_or(oldest, |height| oldest.max(height + 1));
+    let mut batch_of = BatchIndex::new();
+    let ended_kinds = collect_ended_news(&records, page, own, lowest, &mut batch_of)?;
 
-    let agenda = agenda::list_items(page);
-    let mut batches: Vec<Statement> = Vec::new();
-    let mut ended_kinds = Vec::new();
-    let mut batches_read = 0;
-    for (id, ended) in page.closed() {
-        if !heights.contains(&ended.outcome.height()) {
-            continue;
-        }
-        if ended.author.is_none() {
-            // A batch ends after its operations, so they are left out with it.
-            if batches_read == BATCHES_MAX {
-                break;
-            }
-            batches_read += 1;
-            batches.extend(node.stored_statement(&page.page().id(), id));
-        }
-        ended_kinds.extend(news_for_ended_operation(page, own, &ended).map(|kind| (*id, kind)));
-    }
-    let mut batch_of: HashMap<Id, (Id, usize)> = HashMap::new();
-    for statement in batches.iter().chain(agenda.iter().map(|item| item.statement)) {
-        let Some(batch) = statement.as_batch() else { continue };
-        let whole = (statement.id(), batch.operations.len());
-        batch_of.extend(batch.operations.iter().map(|id| (*id, whole)));
-    }
     let now = node.timestamp().max(Timestamp(page.page().head().time));
     let mut open_kinds = Vec::new();
     for item in &agenda {
+        index_batch(item.statement, &mut batch_of);
         let is_asked = asked.iter().any(|key| petitions::awaits_vote_of(node, item, key));
         for open in &item.operations {
             let kind = news_for_open_operation(page, own, is_asked, item, open, now);
@@ -227,18 +202,21 @@ fn collect_proposal_news(
 
     // Each item with the number of its batch's operations that have other news.
     let mut items: BTreeMap<(Id, &str), (NewsKind, usize)> = BTreeMap::new();
-    let notable = std::cell::LazyCell::new(|| decisions::find_notable_operations(node, page));
     for (operation, kind) in open_kinds.into_iter().chain(ended_kinds) {
-        if kind.is_decision_of_others() && (asked.is_empty() || !notable.contains_key(&operation)) {
-            continue;
-        }
-
         let (id, size) = batch_of.get(&operation).copied().unwrap_or((operation, 1));
         let key = (id, kind.topic());
-        if items.len() < ITEMS_MAX || items.contains_key(&key) {
-            let (_, others) = items.entry(key).or_insert((kind, size));
-            *others = others.saturating_sub(1);
+        if !items.contains_key(&key) {
+            if items.len() == ITEMS_MAX || kind.is_decision_of_others() && asked.is_empty() {
+                continue;
+            }
+            if kind.is_decision_of_others()
+                && !records.proposal(&operation)?.is_some_and(|it| decisions::is_notable(page, &it))
+            {
+                continue;
+            }
         }
+        let (_, others) = items.entry(key).or_insert((kind, size));
+        *others = others.saturating_sub(1);
     }
     let mut news = Vec::new();
     for ((id, _), (mut kind, others)) in items {
@@ -247,7 +225,39 @@ fn collect_proposal_news(
         }
         news.push(NewsItem { id, kind });
     }
-    news
+    Ok(news)
+}
+
+fn index_batch(statement: &Statement, batch_of: &mut BatchIndex) {
+    let Some(batch) = statement.as_batch() else { return };
+    let whole = (statement.id(), batch.operations.len());
+    batch_of.extend(batch.operations.iter().map(|id| (*id, whole)));
+}
+
+/// The news about the operations of the newest proposals that have ended at `lowest` or later.
+fn collect_ended_news(
+    records: &Records<'_>,
+    page: &Governance,
+    own: &[PublicKey],
+    lowest: u64,
+    batch_of: &mut BatchIndex,
+) -> Result<Vec<(Id, NewsKind)>, Failure> {
+    let mut kinds = Vec::new();
+    let mut proposals = 0;
+    for (id, ended) in page.closed().take_while(|(_, ended)| ended.outcome.height() >= lowest) {
+        // A batch ends after its operations, so it is met before them.
+        proposals += usize::from(!batch_of.contains_key(id));
+        if proposals > ENDED_MAX {
+            break;
+        }
+        if ended.author.is_none()
+            && let Some(batch) = records.proposal(id)?
+        {
+            index_batch(&batch.statement, batch_of);
+        }
+        kinds.extend(news_for_ended_operation(page, own, id, &ended).map(|kind| (*id, kind)));
+    }
+    Ok(kinds)
 }
 
 /// The news about an operation of an item. `is_asked`: the item waits for the user's vote.
@@ -260,34 +270,29 @@ fn news_for_open_operation(
     now: Timestamp,
 ) -> Option<NewsKind> {
     let is_author = own.contains(&open.statement().author());
-    if !is_author && !own.is_empty() {
-        return match page.state(open) {
-            State::Ratified | State::Passed if page.find_blocking_operation(open).is_none() => {
-                news_for_non_author(ProposalVerdict::Accepted)
-            }
-            State::Defeated => news_for_non_author(ProposalVerdict::Rejected),
-            _ => is_asked.then_some(NewsKind::Vote),
-        };
-    }
-    let result = match page.state(open) {
-        State::Open if item.is_operation_stranded(open) => return None,
+    let is_of_others = !is_author && !own.is_empty();
+    let state = page.state(open);
+    let is_decided = fates::is_accepted(page, open) || state == State::Defeated;
+
+    match state {
+        _ if is_of_others && !is_decided => is_asked.then_some(NewsKind::Vote),
+        State::Open if item.is_operation_stranded(open) => None,
         State::Open if now + EXPIRY_WARNING_SECONDS >= Timestamp(page.expiry(open)) => {
-            return Some(NewsKind::Expiring);
+            Some(NewsKind::Expiring)
         }
-        State::Open => return (!is_author).then_some(NewsKind::Vote),
-        State::Waiting => return None,
-        State::Passed if page.find_blocking_operation(open).is_some() => return None,
-        State::Ratified | State::Passed => ProposalVerdict::Accepted,
-        State::Defeated => ProposalVerdict::Rejected,
-        State::Outvoted(_) => ProposalVerdict::Replaced,
-        State::Displaced(_) | State::Faulty(_) => ProposalVerdict::Dropped,
-    };
-    news_for_verdict(result, Some(open.tally()), is_author)
+        State::Open => (!is_author).then_some(NewsKind::Vote),
+        State::Waiting | State::Passed if !is_decided => None,
+        state => {
+            let state = ProposalState::from(&Fate::Pending(state));
+            news_for_result(state, Some(open.tally()), is_author, is_of_others)
+        }
+    }
 }
 
 fn news_for_ended_operation(
     page: &Governance,
     own: &[PublicKey],
+    id: &Id,
     ended: &EndedOperation,
 ) -> Option<NewsKind> {
     let is_author = own.contains(&ended.author?);
@@ -295,39 +300,28 @@ fn news_for_ended_operation(
     if ended.tally.is_some_and(|tally| tally.approve == 0) {
         return None;
     }
-    let is_defeated = |tally: Tally| tally.is_defeated(Track::One, page.page().parameters());
-    let result = match ended.outcome {
-        Outcome::Sealed(_) => ProposalVerdict::Accepted,
-        _ if ended.tally.is_some_and(is_defeated) => ProposalVerdict::Rejected,
-        Outcome::Superseded { .. } => ProposalVerdict::Replaced,
-        Outcome::Expired(_) => ProposalVerdict::Expired,
-        Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalVerdict::Dropped,
-    };
-    if !is_author && !own.is_empty() {
-        return news_for_non_author(result);
+
+    let mut state = ProposalState::from(&Fate::Ended(ended.outcome));
+    if state.has_failed() && page.was_rejected(id, Track::One) {
+        state = ProposalState::Defeated;
     }
-    news_for_verdict(result, ended.tally, is_author)
+    news_for_result(state, ended.tally, is_author, !is_author && !own.is_empty())
 }
 
-/// Only its author hears of a proposal that has ended without a decision.
-fn news_for_non_author(result: ProposalVerdict) -> Option<NewsKind> {
-    let is_decision = matches!(result, ProposalVerdict::Accepted | ProposalVerdict::Rejected);
-    is_decision.then_some(NewsKind::Decided { result, is_partial: false, is_of_others: true })
-}
-
-/// An author learns of a failure as a setback, and knows the result of a vote that needed no other member.
-fn news_for_verdict(
-    result: ProposalVerdict,
+fn news_for_result(
+    state: ProposalState,
     tally: Option<Tally>,
     is_author: bool,
+    is_of_others: bool,
 ) -> Option<NewsKind> {
-    let is_known =
-        result != ProposalVerdict::Accepted || tally.is_some_and(|tally| tally.approvers <= 1);
-    (!is_author || !is_known).then_some(NewsKind::Decided {
-        result,
-        is_partial: false,
-        is_of_others: false,
-    })
+    let is_news = if is_author {
+        // She learns of a failure as a setback, and knows the result of a vote that needed no other member.
+        state.is_accepted() && tally.is_none_or(|tally| tally.approvers > 1)
+    } else {
+        // Other members do not hear of a proposal that has ended without a decision.
+        !is_of_others || state.is_accepted() || state == ProposalState::Defeated
+    };
+    is_news.then_some(NewsKind::Decided { state, is_partial: false, is_of_others })
 }
 
 /// The news that a change waits for its seal while too few machines are online (S8).

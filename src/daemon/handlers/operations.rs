@@ -4,21 +4,18 @@ use std::time::Duration;
 
 use djdns_api::{
     change::{ChangeDiff, EntryChange, OperationSubject, PageContext},
+    fate::{FateDetails, VotesNeeded},
     problem::{Problem, ProblemKind},
-    proposal::{
-        FinalityDelay, Proposal, ProposalState, ProposalStateCause, RivalProposal, Vote,
-        VotesNeeded,
-    },
+    proposal::{FinalityDelay, Proposal, ProposalState, RivalProposal, Vote},
     quorum::QuorumWarning,
     report::{Away, Power},
     text::change::diff::all_diff_lines,
 };
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::sort::CompactSort};
 use djdns_governance::{
-    Cast, Governance, Proposal as Open, State, agenda,
+    BlockingOperation, Cast, Governance, Proposal as Open, State, agenda,
     agenda::AgendaItem,
     ballot::Choice,
-    history::Outcome,
     limits::{OPERATION_LIFE, POWER_UNITS},
     operation::{Change, Operation, Register},
     owners::owned_name_for_record,
@@ -26,6 +23,7 @@ use djdns_governance::{
     tally,
     tally::Tally,
 };
+use djdns_history::Fate;
 use djdns_node::{Node, recovery::forks, sealing::decision::SealWaitReason};
 use djdns_page::entry::RecordSets;
 
@@ -41,48 +39,6 @@ pub(super) fn report_open_or_ended(
         Some(proposal) => Some(report_open_operation(page, seats, proposal)),
         None => report_ended_operation(node, page, id),
     }
-}
-
-/// The state of an open or closed operation.
-pub(crate) fn find_operation_state(page: &Governance, id: &Id) -> Option<ProposalState> {
-    let Some(proposal) = page.proposal(id) else { return page.outcome(id).map(closed_state) };
-    Some(open_state(proposal, &page.state(proposal)))
-}
-
-fn open_state(proposal: &Open, state: &State) -> ProposalState {
-    match state {
-        State::Open if proposal.is_taken_back() || proposal.is_replaced() => {
-            ProposalState::Withdrawn
-        }
-        state => to_proposal_state(state),
-    }
-}
-
-pub(super) fn to_proposal_state(state: &State) -> ProposalState {
-    match state {
-        State::Open => ProposalState::Open,
-        State::Ratified => ProposalState::Ratified,
-        State::Passed => ProposalState::Passed,
-        State::Outvoted(_) => ProposalState::Outvoted,
-        State::Defeated => ProposalState::Defeated,
-        State::Waiting => ProposalState::Waiting,
-        State::Displaced(_) => ProposalState::Displaced,
-        State::Faulty(_) => ProposalState::Faulty,
-    }
-}
-
-pub(super) fn closed_state(outcome: Outcome) -> ProposalState {
-    match outcome {
-        Outcome::Sealed(_) => ProposalState::Sealed,
-        Outcome::Superseded { .. } => ProposalState::Superseded,
-        Outcome::Expired(_) => ProposalState::Expired,
-        Outcome::AuthorGone(_) | Outcome::Impossible(_) => ProposalState::Dropped,
-    }
-}
-
-/// Reads a statement from the logs.
-pub(crate) fn read_statement(node: &Node, id: &Id) -> Option<Statement> {
-    Statement::reopen(&node.store.find(id).ok()??.bytes).ok()
 }
 
 /// Adds to operations that wait for a seal why there is none yet, if that is known.
@@ -161,8 +117,7 @@ pub(crate) fn report_open_operation(
         }
     };
     let expires = Timestamp(proposal.base_time()) + OPERATION_LIFE;
-    let state_now = open_state(proposal, &state);
-    let cause = explain_state(page, seats, proposal, &state);
+    let cause = explain_fate(page, seats, proposal);
     let awaits_nodes = waits_for_a_seal && page.awaits_nodes(proposal);
     Proposal {
         rivals: find_rivals(page, proposal, &state),
@@ -185,7 +140,6 @@ pub(crate) fn report_open_operation(
             proposal.statement(),
             proposal.operation(),
             proposal.tally(),
-            state_now,
             cause,
         )
     }
@@ -217,17 +171,10 @@ fn quorum_warning(
 /// The report about a closed operation, with its last tally.
 pub(crate) fn report_ended_operation(node: &Node, page: &Governance, id: &Id) -> Option<Proposal> {
     let ended = page.ended(id)?;
-    let statement = read_statement(node, id)?;
+    let statement = node.stored_statement(&page.page().id(), id)?;
     let operation = statement.as_operation()?;
     let tally = ended.tally.unwrap_or(Tally::empty(page.page().roster()));
-    Some(build_base_report(
-        page,
-        &statement,
-        operation,
-        tally,
-        closed_state(ended.outcome),
-        ProposalStateCause::Ended(ended.outcome),
-    ))
+    Some(build_base_report(page, &statement, operation, tally, Fate::Ended(ended.outcome).into()))
 }
 
 /// The part of the report that open and closed operations share.
@@ -236,8 +183,7 @@ fn build_base_report(
     statement: &Statement,
     operation: &Operation,
     tally: Tally,
-    state: ProposalState,
-    cause: ProposalStateCause,
+    cause: FateDetails,
 ) -> Proposal {
     let track = operation.change.track();
     let parameters = page.page().parameters();
@@ -245,10 +191,12 @@ fn build_base_report(
         id: statement.id(),
         track: track as u8,
         author: statement.author(),
+        request: None,
+        requester: None,
         subject: describe_subject(page, operation),
         lines: build_record_diff(page, statement.id(), operation)
             .map_or_else(Vec::new, |diff| all_diff_lines(&diff)),
-        state,
+        state: ProposalState::from(&cause.fate),
         cause,
         approving: Power(tally.approve),
         rejecting: Power(tally.reject),
@@ -300,6 +248,8 @@ pub(super) fn find_rivals(page: &Governance, proposal: &Open, state: &State) -> 
     let rival = |other: &Open| RivalProposal {
         id: other.statement().id(),
         author: other.statement().author(),
+        request: None,
+        requester: None,
         subject: describe_subject(page, other.operation()),
         batch: agenda::batch_of(page, other).map(Statement::id),
     };
@@ -361,32 +311,28 @@ fn report_away_delegates(page: &Governance, key: &PublicKey) -> Option<Away> {
 /// The largest page whose missing voters are listed by name (choice: a longer list is not read).
 const VOTER_LIST_ROSTER_MAX: usize = 200;
 
-fn explain_state(
-    page: &Governance,
-    seats: &SeatAvailability,
-    proposal: &Open,
-    state: &State,
-) -> ProposalStateCause {
-    let shortfall = seats.shortfall;
-    match state {
-        State::Open if proposal.is_taken_back() || proposal.is_replaced() => {
-            ProposalStateCause::Withdrawn
+fn explain_fate(page: &Governance, seats: &SeatAvailability, proposal: &Open) -> FateDetails {
+    let mut details = FateDetails::from(Fate::of_open(page, proposal));
+    details.shortfall = seats.shortfall;
+    match &details.fate {
+        Fate::Pending(State::Open) => details.needed = votes_needed(page, proposal),
+        Fate::Pending(State::Ratified) => {
+            details.other = undone::find_undoing_change(page, proposal);
         }
-        State::Open => ProposalStateCause::NeedsVotes(votes_needed(page, proposal)),
-        State::Ratified => ProposalStateCause::Ratified {
-            undone_by: undone::find_undoing_change(page, proposal),
-            shortfall,
-        },
-        State::Passed => ProposalStateCause::Passed { shortfall },
-        State::Outvoted(by) => {
+        Fate::Pending(State::Outvoted(by)) => {
             let rival = page.proposal(by).map_or(0, |other| other.tally().approve);
-            ProposalStateCause::Outvoted { by: *by, is_tie: rival <= proposal.tally().approve }
+            details.is_tie = rival <= proposal.tally().approve;
         }
-        State::Defeated => ProposalStateCause::Defeated,
-        State::Waiting => ProposalStateCause::Waiting,
-        State::Displaced(by) => ProposalStateCause::Displaced(*by),
-        State::Faulty(fault) => ProposalStateCause::Faulty(fault.clone()),
+        Fate::Pending(State::Waiting) => {
+            if let Some(BlockingOperation::OpenParent(id) | BlockingOperation::FailedParent(id)) =
+                page.find_blocking_operation(proposal)
+            {
+                details.other = Some(id);
+            }
+        }
+        _ => {}
     }
+    details
 }
 
 fn votes_needed(page: &Governance, proposal: &Open) -> VotesNeeded {

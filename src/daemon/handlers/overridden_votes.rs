@@ -11,28 +11,31 @@ use std::{
     time::Duration,
 };
 
-use djdns_api::news::{ClubNews, NewsItem, NewsKind};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_api::{
+    failure::Failure,
+    news::{ClubNews, NewsItem, NewsKind},
+};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     Governance,
     ballot::Choice,
     history::Outcome,
-    operation::{Change, Register, Track},
-    seal::SealRecord,
+    operation::{Register, Track},
+    seal::Contents,
 };
-use djdns_node::{Node, log::rewrite::decode_seal_record};
+use djdns_history::Records;
+use djdns_node::Node;
 
-use super::{last_votes::read_last_choices, survey};
+use super::survey;
 
 /// How long an overridden withdrawal is news (choice: longer than a holiday).
 const NEWS_LIFETIME: Duration = Duration::from_hours(30 * 24);
-/// The newest seals of a page that are read, and the most notices about it (choice: more than a person reads).
-const SEALS_MAX: usize = 16;
+/// The most notices about a page (choice: more than a person reads).
 const ITEMS_MAX: usize = 16;
-/// The newest operations of a page whose track is read from the log (choice: a few milliseconds).
-const LOOKUPS_MAX: usize = 64;
+/// A voter's newest rejections and withdrawals that are looked at (choice: a month of a busy club, in milliseconds).
+const DISSENTS_MAX: usize = 64;
 
-pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
+pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let mut clubs = Vec::new();
     for page in survey::in_order(node) {
         let is_member = |key: &&PublicKey| page.page().roster().power(key).is_some();
@@ -40,11 +43,17 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
         if voters.is_empty() || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
+        let Some(oldest) = page.first_seal_since((node.timestamp() - NEWS_LIFETIME).0) else {
+            continue;
+        };
 
+        let records = node.records(&page.page().id())?;
         let mut ids = BTreeSet::new();
-        for (seal, disputed) in disputed_operations(node, &page) {
-            for voter in &voters {
-                ids.extend(find_overridden_operations(node, &page, &seal, &disputed, voter));
+        for voter in voters {
+            for (height, disputed) in list_disputed(&records, &page, voter, oldest.height)? {
+                let Some(seal) = records.seal(height)? else { continue };
+                let approvals = list_approvals(node, &page, &records.contents(&seal)?, voter);
+                ids.extend(select_overridden(approvals, &disputed));
             }
         }
 
@@ -55,75 +64,60 @@ pub(super) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
             clubs.push(ClubNews { page: name, page_id: page.page().id(), items });
         }
     }
-    clubs
+    Ok(clubs)
 }
 
-/// The recently sealed operations that lacked votes by the ballots on this machine, under the ids of their seals.
-fn disputed_operations(node: &Node, page: &Governance) -> BTreeMap<Id, BTreeSet<Id>> {
-    let now = node.timestamp();
-    let recent = page.known_seals().filter(|head| now < Timestamp(head.time) + NEWS_LIFETIME);
-    let seals: BTreeMap<u64, Id> = recent.map(|head| (head.height, head.seal)).collect();
+/// Sealed operations, each with whether it is still in effect.
+type DisputedOperations = BTreeMap<Id, bool>;
+
+/// The operations that were sealed at `lowest` or later without the voter's approval, and lacked votes by the ballots on this
+/// machine. They are listed by the heights of their seals.
+fn list_disputed(
+    records: &Records<'_>,
+    page: &Governance,
+    voter: &PublicKey,
+    lowest: u64,
+) -> Result<BTreeMap<u64, DisputedOperations>, Failure> {
     let rules = page.page().parameters();
     let members = page.page().roster().len();
 
-    let mut disputed: BTreeMap<Id, BTreeSet<Id>> = BTreeMap::new();
-    let mut lookups = 0;
-    for (id, ended) in page.closed() {
-        let Some(seal) = seals.get(&ended.outcome.height()) else { break };
-        let (Outcome::Sealed(_), Some(tally)) = (ended.outcome, ended.tally) else { continue };
-        let passes = |track| tally.is_eligible(track, rules, members);
-        if passes(Track::Two) {
-            continue;
-        }
-
-        // A change of members or links needs more votes, and only the log says whether this is such a change.
-        if passes(Track::One) {
-            lookups += 1;
-            let change = (lookups <= LOOKUPS_MAX).then(|| find_change(node, page, id)).flatten();
-            if change.is_none_or(|change| change.track() == Track::One) {
+    let mut disputed: BTreeMap<u64, DisputedOperations> = BTreeMap::new();
+    for dissent in records.dissents_by(voter).take(DISSENTS_MAX) {
+        let Some(target) = records.proposal(&dissent?.target)? else { continue };
+        for id in target.operations() {
+            let Some(ended) = page.ended(&id) else { continue };
+            let (Outcome::Sealed(height), Some(tally)) = (ended.outcome, ended.tally) else {
+                continue;
+            };
+            if height < lowest || tally.is_eligible(Track::Two, rules, members) {
                 continue;
             }
-        }
 
-        if disputed.len() == SEALS_MAX && !disputed.contains_key(seal) {
-            break;
+            let Some(record) = records.proposal(&id)? else { continue };
+            let Some(change) = record.change() else { continue };
+            let approves = records.vote(&id, voter)?.is_none_or(|it| it.choice == Choice::Approve);
+            if approves || tally.is_eligible(change.track(), rules, members) {
+                continue;
+            }
+
+            // After another change of the same name there is nothing left to undo.
+            let register = change.register();
+            let is_in_effect = register == Register::Roster || page.version(&register) == id;
+            disputed.entry(height).or_default().insert(id, is_in_effect);
         }
-        disputed.entry(*seal).or_default().insert(*id);
     }
-    disputed
+    Ok(disputed)
 }
 
-/// The operations among `disputed` for which a seal lists an approval that the voter has taken back. A batch stands for
-/// its operations if that holds for all of them.
-fn find_overridden_operations(
-    node: &Node,
-    page: &Governance,
-    seal: &Id,
-    disputed: &BTreeSet<Id>,
-    voter: &PublicKey,
-) -> Vec<Id> {
-    let page_id = page.page().id();
-    let mut approvals = read_approvals_in_seal(node, &page_id, seal, voter);
-    approvals.retain(|_, operations| operations.iter().any(|id| disputed.contains(id)));
-    if approvals.is_empty() {
-        return Vec::new();
-    }
-
-    let votes = read_last_choices(node, &page_id, voter, disputed);
-    let is_taken_back = |id: &Id| votes.get(id).is_some_and(|vote| vote.choice != Choice::Approve);
-    // After another change of the same name there is nothing left to undo.
-    let is_in_effect = |id: &Id| {
-        let register = find_change(node, page, id).map(|change| change.register());
-        register
-            .is_some_and(|register| register == Register::Roster || page.version(&register) == *id)
-    };
+/// The disputed operations among the approved. A batch stands for its operations if all of them are disputed.
+fn select_overridden(approvals: BTreeMap<Id, Vec<Id>>, disputed: &DisputedOperations) -> Vec<Id> {
+    let is_in_effect = |id: &Id| disputed.get(id) == Some(&true);
 
     let mut found = Vec::new();
     for (target, operations) in approvals {
-        let taken_back: Vec<Id> = operations.iter().copied().filter(is_taken_back).collect();
-        if taken_back.len() < operations.len() {
-            found.extend(taken_back.into_iter().filter(is_in_effect).take(ITEMS_MAX));
-        } else if taken_back.iter().any(is_in_effect) {
+        if !operations.iter().all(|id| disputed.contains_key(id)) {
+            found.extend(operations.into_iter().filter(is_in_effect).take(ITEMS_MAX));
+        } else if operations.iter().any(is_in_effect) {
             found.push(target);
         }
     }
@@ -131,26 +125,23 @@ fn find_overridden_operations(
 }
 
 /// The operations and batches that the voter approves in the ballots of a seal, each with its operations.
-fn read_approvals_in_seal(
+fn list_approvals(
     node: &Node,
-    page: &Id,
-    seal: &Id,
+    page: &Governance,
+    contents: &Contents,
     voter: &PublicKey,
 ) -> BTreeMap<Id, Vec<Id>> {
-    let mut approvals = BTreeMap::new();
-    let stored = node.store.find_in(page, seal).ok().flatten();
-    let Some(SealRecord { contents, .. }) = stored.as_ref().and_then(decode_seal_record) else {
-        return approvals;
-    };
+    let read = |id: &Id| node.stored_statement(&page.page().id(), id);
+    let ballots = contents.ballots.iter().filter_map(read);
 
-    let ballots = contents.ballots.iter().filter_map(|id| node.stored_statement(page, id));
+    let mut approvals = BTreeMap::new();
     for statement in ballots.filter(|statement| statement.author() == *voter) {
         let Some(ballot) = statement.as_ballot() else { continue };
         for (target, _) in ballot.rows.iter().filter(|(_, choice)| *choice == Choice::Approve) {
             if contents.operations.contains(target) {
                 approvals.insert(*target, vec![*target]);
             } else if contents.batches.contains(target)
-                && let Some(statement) = node.stored_statement(page, target)
+                && let Some(statement) = read(target)
                 && let Some(batch) = statement.as_batch()
             {
                 approvals.insert(*target, batch.operations.clone());
@@ -158,9 +149,4 @@ fn read_approvals_in_seal(
         }
     }
     approvals
-}
-
-fn find_change(node: &Node, page: &Governance, operation: &Id) -> Option<Change> {
-    let statement = node.stored_statement(&page.page().id(), operation)?;
-    Some(statement.as_operation()?.change.clone())
 }

@@ -16,7 +16,9 @@ use super::{
     people::own_proposals::superseded,
     petitions::{awaits_vote_of, list_decidable_petitions},
     quorum::{NodeAttendance, SeatAvailability},
-    removed, side_effects, survey,
+    removed,
+    review::requesters,
+    side_effects, survey,
 };
 use crate::limits::INBOX_OPERATIONS_MAX;
 
@@ -36,7 +38,7 @@ impl Api<'_> {
                 continue;
             }
             if page.page().roster().power(&key).is_none() {
-                gone.extend(removed::find_recent_removal(node, &page, &key, now.0));
+                gone.extend(removed::find_recent_removal(node, &page, &key, now)?);
                 continue;
             }
             let seats = SeatAvailability::new(&page, &attendance);
@@ -48,7 +50,9 @@ impl Api<'_> {
             });
             let listed = djdns_base::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
             let listed = listed.into_iter().map(|position| &waiting[position]);
-            let (batches, proposals) = batch::report_agenda_items(node, &page, &seats, listed);
+            let (mut batches, mut proposals) =
+                batch::report_agenda_items(node, &page, &seats, listed);
+            requesters::add_to_reports(self, &page, &mut batches, &mut proposals)?;
             let missing = survey::find_seal_obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;
             unsealed.extend(missing.filter(|_| page.speaker(&key).is_none()));
@@ -67,7 +71,7 @@ impl Api<'_> {
                 proposals,
                 more: waiting.len().saturating_sub(INBOX_OPERATIONS_MAX),
                 petitions: annotate_requests(node, &page, requests, now)?,
-                superseded: superseded::list_superseded(node, &page, &key, now),
+                superseded: superseded::list_superseded(node, &page, &key, now)?,
             };
             link_checks::check_requested_links(self, &page, &mut awaiting.petitions);
             awaiting.petitions.retain(|request| !request.is_settled_by_other());

@@ -23,6 +23,6 @@ pub(super) fn register(handlers: &mut Handlers) {
         redo::list_changes_to_redo(cx.node, &cx.node.select(&page.to_string())?, id)
     });
     handlers.add(|cx, calls::FindNewcomerName { page, id }| {
-        Ok(newcomers::find_name_in_log(cx.node, &page, &id))
+        Ok(newcomers::find_proposed_name(cx.node, &page, &id))
     });
 }

@@ -59,7 +59,7 @@ use djdns_sync::{
     petition_stages::PetitionStage,
 };
 
-use super::{Api, marks::annotate_requests, operations, petition_changes, survey};
+use super::{Api, fates, marks::annotate_requests, operations, petition_changes, survey};
 
 /// What a person needs to sign a request to a page, which may be a light copy.
 pub(crate) fn prepare_request_draft(
@@ -253,7 +253,7 @@ pub(crate) fn list_sent(
         |row: &SentPetition| all || !row.is_final(now) && !inbox::has_joined(page, &row.petition);
     let mut requests = request::group_petitions(rows, |row| &row.petition);
     requests.retain(|request| request.parts.iter().any(is_listed));
-    Ok(requests.iter().map(|request| report_sent_request(page, request, now)).collect())
+    Ok(requests.iter().map(|request| report_sent_request(node, page, request, now)).collect())
 }
 
 /// The petitions made on this machine, to any page, newest first.
@@ -402,7 +402,7 @@ fn report_outbox_petition(
     let request =
         outbox::find_request(node, petition)?.ok_or_else(|| petition_gone_error(petition))?;
     Ok(match page {
-        TargetPage::Whole(page) => report_sent_request(page, &request, now),
+        TargetPage::Whole(page) => report_sent_request(node, page, &request, now),
         TargetPage::Light(copy) => light::report_sent_request(copy, &request, now),
     })
 }
@@ -480,7 +480,7 @@ fn report_inbox_row(
     let progress =
         PetitionProgress { origin, state, received, operation, refusal, expires, responses };
     let edit = requested::find_requested_edit(node, page, row);
-    let mut report = report_with_progress(page, &row.petition, edit.as_ref(), progress, now);
+    let mut report = report_with_progress(node, page, &row.petition, edit.as_ref(), progress, now);
     let is_undecided = inbox::find_admitting_operation(page, &row.petition).is_none()
         && !inbox::has_joined(page, &row.petition);
     // A rejected proposal ends as superseded or expired, which would offer the request again.
@@ -494,6 +494,7 @@ fn report_inbox_row(
 }
 
 fn report_sent_request(
+    node: &Node,
     page: &Governance,
     request: &PetitionGroup<SentPetition>,
     now: Timestamp,
@@ -511,6 +512,7 @@ fn report_sent_request(
 
         let edit = row.petition.message().edit;
         let report = report_with_progress(
+            node,
             page,
             &row.petition,
             edit.as_ref(),
@@ -596,6 +598,7 @@ pub(crate) struct PetitionProgress<'a> {
 
 /// Reports a petition. What the page shows takes precedence over `status`.
 pub(crate) fn report_with_progress(
+    node: &Node,
     page: &Governance,
     petition: &Petition,
     edit: Option<&Edit>,
@@ -652,7 +655,7 @@ pub(crate) fn report_with_progress(
         received: status.received,
         state: if is_taken_up { PetitionState::TakenUp } else { status.state },
         proposal: operation,
-        proposal_state: operation.and_then(|id| operations::find_operation_state(page, &id)),
+        proposal_state: operation.and_then(|id| fates::find_state(node, page, &id)),
         final_from: operation.and_then(|id| estimate_final_time(page, &id)),
         refused_by: refusal.map(Refusal::author),
         reason: reason.shown(),

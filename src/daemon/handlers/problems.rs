@@ -108,12 +108,7 @@ fn find_contested_keys(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
 fn find_storage_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let node = survey.node;
-    let mut problems = Vec::new();
-    if node.store.is_read_only() {
-        problems.push(Problem::new(ProblemKind::ReadOnly));
-    } else if node.store.is_full() || node.store.has_no_free_space() {
-        problems.push(Problem::new(ProblemKind::DiskFull));
-    }
+    let mut problems = Vec::from_iter(node.find_disk_problem());
     problems.extend(node.damage_problems());
     problems.extend(node.file_problems());
     problems

@@ -67,8 +67,10 @@ pub fn list_proposals(api: Api<'_>, page: &Governance, all: bool, after: usize) 
     };
     let (mut open, lost): (Vec<&Open>, Vec<&Open>) = alone.into_iter().partition(concerns);
     open.extend(lost);
-    let closed = page.closed().filter(|(id, _)| all && !batched.contains(*id));
-    let ended_ids: Vec<&Id> = closed.map(|(id, _)| id).collect();
+    let mut ended_ids: Vec<&Id> = Vec::new();
+    if all {
+        ended_ids.extend(page.closed().map(|(id, _)| id).filter(|id| !batched.contains(*id)));
+    }
     let mut operations: Vec<Proposal> = open
         .iter()
         .skip(after)

@@ -14,7 +14,7 @@ use djdns_node::petitions::{early, inbox};
 
 use super::{
     Api, admissions, effect, hooks, link_checks, open_already, petitions, proposal_list,
-    registry::Handlers, side_effects, statements, transfer, undo,
+    registry::Handlers, review::requesters, side_effects, statements, transfer, undo,
 };
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -121,7 +121,7 @@ fn register_petition_calls(handlers: &mut Handlers) {
     });
 }
 
-/// Completes a list with the records that ended proposals replaced, the files of sites, and the side effects.
+/// Completes a list with the records that ended proposals replaced, the files of sites, the side effects and the requesters.
 pub(super) fn add_change_details(
     api: Api<'_>,
     page: &Governance,
@@ -139,6 +139,7 @@ pub(super) fn add_change_details(
     }
     hooks::add_proposal_details(api, open.into_iter().map(|proposal| (page, proposal)).collect());
     side_effects::add_to_proposals(api.node, page, &mut list.batches, &mut list.proposals);
+    requesters::add_to_reports(api, page, &mut list.batches, &mut list.proposals)?;
     Ok(list)
 }
 

@@ -7,11 +7,7 @@ use djdns_api::{
     quorum::{ParticipantSample, QuorumObstacle, QuorumShortfall, QuorumWarning, SealProgress},
     shares::PowerShares,
 };
-use djdns_base::{
-    id::{Id, Kind},
-    key::PublicKey,
-    time::Timestamp,
-};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance, limits::NODE_LOST_AFTER, operation::RosterChange, presence::Presence,
     rounds::waiting::OnlineNodes, seal::quorum, statement::Statement,
@@ -19,7 +15,6 @@ use djdns_governance::{
 use djdns_node::{Node, liveness::NodeLiveness};
 use djdns_page::genesis::Roster;
 use djdns_peers::PeersService;
-use djdns_store::Cursor;
 use djdns_sync::last_heard::LastSeenTable;
 use imbl::OrdSet;
 
@@ -28,6 +23,9 @@ use super::{Api, seal_progress::SealStatus};
 /// How long after its last connection a node still counts as there (choice: a restart, or a laptop that is carried to
 /// another room).
 pub(super) const RECENTLY_SEEN_WINDOW: Duration = Duration::from_secs(60);
+
+/// How long after its last connection a node has hung up (choice: a report reads the clock twice).
+const HANG_UP_DELAY: Duration = Duration::from_secs(1);
 
 /// This node's view of the other nodes that vote on seals.
 #[derive(Clone)]
@@ -400,6 +398,25 @@ impl SeatAvailability<'_> {
         )
     }
 
+    /// Whether a node is on right now. The sealing rules take a node for online until minutes after it has hung up.
+    pub(crate) fn is_on(&self, page: &Governance, node: &PublicKey) -> bool {
+        let attendance = self.attendance;
+        let is_online = self.online.as_ref().is_some_and(|it| it.nodes.contains(&node.raw()));
+        let met = attendance.met.as_ref().and_then(|met| met.get(node));
+        let has_hung_up = met.is_some_and(|met| {
+            attendance.now.since(*met) > HANG_UP_DELAY
+                && attendance.last_met(page, node) <= Some(*met)
+        });
+        attendance.is_own(node) || is_online && !has_hung_up
+    }
+
+    /// Whether too few nodes for a seal are [on](SeatAvailability::is_on). False if nothing is known of other nodes.
+    pub(crate) fn are_too_few_on(&self, page: &Governance) -> bool {
+        let is_on = |node: &PublicKey| self.is_on(page, node);
+        self.attendance.met.is_some()
+            && self.attendance.sum_power_where(page, page.page().roster(), is_on) < self.quorum
+    }
+
     /// The participants whose nodes cannot sign the next seal.
     pub(crate) fn list_unable_signers(&self, page: &Governance) -> QuorumObstacle {
         self.attendance.list_unable_signers(page, page.page().roster(), self.quorum)
@@ -474,21 +491,11 @@ pub(crate) fn find_unsealed_signing_node(
     if sealed.is_some_and(|sealed| sealed.id() == newest.id()) {
         return None;
     }
-    // The participant withdrew their choice of node. Only the log still has it.
-    let mut last = None;
-    let read =
-        node.store.read(&page.page().id(), Cursor::START, &mut |record| match Kind::from_tag(
-            record.kind,
-        ) {
-            Some(Kind::Seal) => last = None,
-            Some(Kind::Presence) => {
-                let said = Statement::reopen(&record.bytes).ok();
-                let said = said.filter(|said| said.author() == *participant);
-                last = said.as_ref().and_then(named).or(last);
-            }
-            _ => {}
-        });
-    read.ok().and(last)
+    // The participant has withdrawn her choice of a node, so only an earlier presence since the newest seal names it.
+    let records = node.records(&page.page().id()).ok()?;
+    let presences = records.presences_of(participant).map_while(Result::ok);
+    let mut unsealed = presences.take_while(|it| it.arrival.height == page.page().height());
+    unsealed.find_map(|presence| named(&presence.statement))
 }
 
 #[cfg(test)]

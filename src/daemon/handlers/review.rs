@@ -10,6 +10,7 @@ mod members;
 pub(super) mod past;
 mod power;
 mod remarks;
+pub(super) mod requesters;
 mod requests;
 mod roster;
 pub(super) mod timeline;
@@ -23,13 +24,14 @@ use std::{
 
 use djdns_api::{
     change::{
-        ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, EntryChange, ThresholdChanges,
-        VoterWarning, WithdrawalKind,
+        AwaitedChange, ChangeContent, ChangeDetails, ChangeDiff, ChangeTense, CitedRequests,
+        EntryChange, ThresholdChanges, VoterWarning, WithdrawalKind,
     },
     control::calls,
     failure::Failure,
     limits::{CONTROL_MESSAGE_BYTES_MAX, REVIEW_PARTS_MAX},
     links::{CheckedLink, KnownSealChange, LinkCheck, NewLink},
+    proposal::ProposalState,
     sentence::{ChangeReview, ReviewPayload, TimelinePayload},
 };
 use djdns_base::{
@@ -38,10 +40,9 @@ use djdns_base::{
     util::{people::ReplacedKey, sort::CompactSort},
 };
 use djdns_governance::{
-    Governance, Proposal, State, agenda,
+    BlockingOperation, Governance, Proposal, State, agenda,
     agenda::AgendaItem,
     ballot::{Ballot, Choice},
-    history::Outcome,
     operation,
     reason::Reason,
     statement::Statement,
@@ -57,8 +58,8 @@ use power::PowerHistogram;
 use serde::Serialize;
 
 use super::{
-    Api, absences, absences::Absences, batch::LISTED_OPERATIONS_MAX, entry_version, link_checks,
-    operations, petition_changes, petition_changes::StoredPetition, petitions,
+    Api, absences, absences::Absences, batch::LISTED_OPERATIONS_MAX, entry_version, fates,
+    link_checks, operations, petition_changes, petition_changes::StoredPetition, petitions,
     quorum::NodeAttendance, references::NameReferences, registry::Handlers, side_effects,
 };
 use crate::limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEWS_MAX};
@@ -260,6 +261,7 @@ impl<'a> ChangeDescriber<'a> {
             side_effects: Vec::new(),
             undoes: Vec::new(),
             withdrawal: None,
+            waits_for: None,
         }
     }
 
@@ -423,13 +425,22 @@ impl<'a> ChangeDescriber<'a> {
         })
     }
 
-    /// Operations that ended so long ago that their outcome is forgotten count as wanted.
     fn tense_for_operation(&self, id: &Id) -> ChangeTense {
-        match (self.page.proposal(id).map(|open| self.page.state(open)), self.page.outcome(id)) {
-            (Some(State::Ratified), _) | (None, Some(Outcome::Sealed(_))) => ChangeTense::Done,
-            (Some(_), _) => ChangeTense::Wants,
-            (None, _) => ChangeTense::Wanted,
+        match fates::find_state(self.api.node, self.page, id) {
+            Some(ProposalState::Ratified | ProposalState::Sealed) => ChangeTense::Done,
+            _ if self.page.proposal(id).is_some() => ChangeTense::Wants,
+            _ => ChangeTense::Wanted,
         }
+    }
+
+    fn tense_for_operations(&self, ids: &[Id]) -> ChangeTense {
+        let tenses = ids.iter().map(|id| self.tense_for_operation(id));
+        let tense = tenses.reduce(|first, other| match (first, other) {
+            _ if first == other => first,
+            (ChangeTense::Wants, _) | (_, ChangeTense::Wants) => ChangeTense::Wants,
+            _ => ChangeTense::Wanted,
+        });
+        tense.unwrap_or(ChangeTense::Wanted)
     }
 
     fn describe_statement(
@@ -443,16 +454,7 @@ impl<'a> ChangeDescriber<'a> {
         };
         let members = self.covered_operations(statement);
         let all = statement.as_batch().filter(|_| members.is_empty());
-        let tenses = all
-            .map_or(&members, |batch| &batch.operations)
-            .iter()
-            .map(|id| self.tense_for_operation(id));
-        let tense = tenses.reduce(|first, other| match (first, other) {
-            _ if first == other => first,
-            (ChangeTense::Wants, _) | (_, ChangeTense::Wants) => ChangeTense::Wants,
-            _ => ChangeTense::Wanted,
-        });
-        let tense = tense.unwrap_or(ChangeTense::Wanted);
+        let tense = self.tense_for_operations(all.map_or(&members, |batch| &batch.operations));
         let id = statement.id();
         let author = statement.author();
         let mut change = if members.is_empty() {
@@ -491,8 +493,34 @@ impl<'a> ChangeDescriber<'a> {
             votes.needed = None;
             votes.is_accepted = false;
         }
-        change.requests = self.find_cited_requests(&members, &requests::open_ballots(&open), tense);
+        change.requests = self.find_requests(&members, tense);
+        change.waits_for = open.iter().find_map(|proposal| self.find_awaited(proposal, &members));
         Some(change)
+    }
+
+    /// The change that a waiting operation builds on, unless that is among `members`.
+    fn find_awaited(&self, proposal: &Proposal, members: &[Id]) -> Option<AwaitedChange> {
+        if self.page.state(proposal) != State::Waiting {
+            return None;
+        }
+        match self.page.find_blocking_operation(proposal) {
+            Some(BlockingOperation::OpenParent(id)) if members.contains(&id) => None,
+            Some(BlockingOperation::OpenParent(id)) => {
+                let parent = self.page.proposal(&id)?;
+                let listed = agenda::batch_of(self.page, parent).unwrap_or(parent.statement());
+                let members = self.covered_operations(listed);
+                let tense = ChangeTense::Wants;
+                let mut change =
+                    self.describe_operations(listed.id(), listed.author(), tense, &members);
+                change.requests = self.find_requests(&members, tense);
+                Some(AwaitedChange::Open(Box::new(change)))
+            }
+            Some(_) => Some(AwaitedChange::Failed),
+            None if self.page.outcome(&proposal.operation().change.parent()).is_some() => {
+                Some(AwaitedChange::Failed)
+            }
+            None => Some(AwaitedChange::Missing),
+        }
     }
 
     /// The operation or batch that a ballot votes on, if the ballot has only one vote.
@@ -518,7 +546,8 @@ impl<'a> ChangeDescriber<'a> {
             self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
         let change =
             self.build_change(statement.id(), statement.author(), ChangeTense::Done, content);
-        Some(ChangeDetails { requests, ..change })
+        // A vote is its voter's act, whoever has asked for the change.
+        Some(ChangeDetails { requests: CitedRequests { requesters: None, ..requests }, ..change })
     }
 
     fn describe_operations(

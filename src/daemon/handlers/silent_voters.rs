@@ -11,39 +11,45 @@ use djdns_api::{
     limits::LOAN_NAMES_MAX,
     problem::{InternalProblem, Problem},
 };
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{key::PublicKey, time::Timestamp};
 use djdns_governance::{
     Governance,
+    history::Outcome,
     limits::{BASIS_POINTS, POWER_UNITS},
-    operation::Change,
-    seal::SealRecord,
-    statement::Statement,
+    operation::Register,
     turnout::Turnout,
 };
 use djdns_node::Node;
 
 use super::{absences::Absences, survey::NodeSurvey};
 
-/// [`Governance::turnout`] by this node's log.
+/// The newest changes of members among which an expired one is looked for (choice: years of a club, in milliseconds).
+const CHANGES_READ_MAX: usize = 256;
+/// The seals among which its base is looked for (choice: the seals of some days without a connection).
+const SEALS_READ_MAX: usize = 1024;
+
+/// [`Governance::turnout`] by this node's records. A damaged log is a problem of the page, and gives none.
 pub(super) fn turnout(node: &Node, page: &Governance) -> Option<Turnout> {
-    page.turnout(&|operation| roster_change_base_time(node, page, operation))
-}
+    let genesis = page.page().genesis().raw();
+    let records = node.records(&page.page().id()).ok()?;
 
-/// `None` if the operation changes a name, or the log no longer has it.
-fn roster_change_base_time(node: &Node, page: &Governance, operation: &Id) -> Option<Timestamp> {
-    let page = page.page();
-    let read = |id: &Id| node.store.find_in(&page.id(), id).ok().flatten();
-
-    let statement = Statement::reopen(&read(operation)?.bytes).ok()?;
-    let operation = statement.as_operation()?;
-    if !matches!(operation.change, Change::SetRoster(_)) {
-        return None;
+    let mut expired = Vec::new();
+    for record in records.on_register(&Register::Roster).take(CHANGES_READ_MAX) {
+        let record = record.ok()?;
+        if !matches!(record.outcome, Some(Outcome::Expired(_))) {
+            continue;
+        }
+        let base = record.statement.as_operation()?.base;
+        let base_time = if base == page.page().id() {
+            Some(Timestamp(genesis.created))
+        } else {
+            // An operation is based on one of the last seals before it.
+            let earlier = records.seals(record.arrival.height + 1).map_while(Result::ok);
+            earlier.take(SEALS_READ_MAX).find(|seal| seal.id == base).map(|seal| seal.time)
+        };
+        expired.extend(base_time.map(|time| (record.id(), time)));
     }
-
-    if operation.base == page.id() {
-        return Some(Timestamp(page.genesis().raw().created));
-    }
-    Some(Timestamp(SealRecord::decode(&read(&operation.base)?.bytes).ok()?.seal.time))
+    page.turnout(&expired)
 }
 
 /// `None` if no one is silent, or if the warning of absences says all.

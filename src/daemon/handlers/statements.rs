@@ -15,10 +15,11 @@ use djdns_governance::{
     Governance, Refusal, State, limits::BATCH_ROWS_MAX, operation::Register, presence::Presence,
     statement::Statement,
 };
+use djdns_history::Fate;
 use djdns_node::{Node, log::verify_parallel::admit_all, submit::held_ballots};
 use djdns_page::{entry::Rdata, limits::OPEN_OPERATIONS_MAX, name::Owner};
 
-use super::{Api, operations, quorum};
+use super::{Api, quorum};
 
 /// A draft without names and slots for each page and author.
 pub(super) fn prepare_drafts(
@@ -101,7 +102,7 @@ fn count_occupied_slots(page: &Governance, author: &PublicKey) -> Vec<(ProposalS
             // Its slot is counted for the operation that took it.
             State::Displaced(_) => continue,
             _ if page.is_abandoned(proposal) => ProposalState::Withdrawn,
-            state => operations::to_proposal_state(&state),
+            state => ProposalState::from(&Fate::Pending(state)),
         };
         states.entry(state.as_str()).or_insert((state, 0)).1 += 1;
     }
@@ -147,7 +148,8 @@ fn check_ballots(node: &Node, statements: &[Statement]) -> Result<(), Failure> {
         if let Some((unknown, _)) = ballot.rows.iter().find(|(id, _)| !is_known(id)) {
             return Err(match page.as_ref().and_then(|page| page.outcome(unknown)) {
                 Some(outcome)
-                    if operations::read_statement(node, unknown)
+                    if node
+                        .stored_statement(&statements[0].page(), unknown)
                         .is_some_and(|s| s.as_batch().is_some()) =>
                 {
                     Failure::refused(format!("the batch {unknown} is closed: {outcome}"))

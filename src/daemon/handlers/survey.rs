@@ -54,7 +54,7 @@ impl<'a> NodeSurvey<'a> {
     pub(super) fn lacks_anchors(&self) -> bool {
         let node = self.node;
         node.anchors().is_empty()
-            && (!node.has_real_use_begun() || node.store.is_file_lost(djdns_store::files::ANCHORS))
+            && (!node.has_real_use_begun() || node.is_file_lost(djdns_store::files::ANCHORS))
     }
 
     /// The pages in which the user may vote. Demonstration pages are left out.

@@ -108,7 +108,7 @@ fn list_hierarchy(api: Api<'_>) -> PageHierarchy {
     let mut stack: Vec<(usize, &PageSubtree)> = tops.iter().rev().map(|top| (0, top)).collect();
     while let Some((depth, branch)) = stack.pop() {
         // Stored pages have limits of their own.
-        if (pages.len() as u64) < TREE_LINKS_MAX || api.node.store.has(&branch.link.page) {
+        if (pages.len() as u64) < TREE_LINKS_MAX || api.node.has_log(&branch.link.page) {
             pages.push(build_tree_row(api, branch, depth, &plan));
         }
         stack.extend(branch.children.iter().rev().map(|child| (depth + 1, child)));

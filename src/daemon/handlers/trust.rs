@@ -10,21 +10,16 @@ use djdns_api::{
     problem::FetchProgress,
     report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
 };
-use djdns_base::{
-    id::{Id, Kind},
-    key::PublicKey,
-    util::message::message,
-};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_dns::{MissingPage, query_name::QueryName};
 use djdns_governance::{
     Governance,
-    operation::{Change, RosterChange, SetRoster},
+    operation::{Change, Register, RosterChange, SetRoster},
     statement::Statement,
 };
-use djdns_node::{Node, Progress, sentence};
+use djdns_node::{Node, Progress};
 use djdns_page::{Page, name::Name, record::RecordType};
 use djdns_peers::PeersService;
-use djdns_store::Cursor;
 
 use super::{Api, registry::Handlers, resolve};
 use crate::handle::DaemonHandle;
@@ -182,15 +177,34 @@ fn find_old_member_signers(
     let id = new.page().id();
     let mut signers = SignerCollector { old: old.page(), new: id, found: BTreeSet::new() };
     new.presences().chain(new.open_set()).for_each(|statement| signers.add_statement(statement));
-    let read = node.store.read(&id, Cursor::START, &mut |record| {
-        let kind = Kind::from_tag(record.kind);
-        if kind.is_some_and(|kind| kind.is_said() && kind != Kind::Seal)
-            && let Ok(statement) = Statement::reopen(&record.bytes)
+
+    // Only a founder can have signed, or a person whom a change of members names.
+    let records = node.records(&id)?;
+    let founders = new.page().genesis().roster().iter();
+    let mut people: BTreeSet<PublicKey> =
+        founders.chain(new.page().roster().iter()).map(|(key, _)| *key).collect();
+    for record in records.on_register(&Register::Roster) {
+        let record = record?;
+        signers.add_statement(&record.statement);
+        if let Some(Change::SetRoster(SetRoster { change: RosterChange::Remove(key), .. })) =
+            record.change()
         {
-            signers.add_statement(&statement);
+            people.extend(PublicKey::admit(*key));
         }
-    });
-    read.map_err(sentence)?;
+    }
+
+    for key in people {
+        if !signers.is_unseen_old_member(&key) {
+            continue;
+        }
+        let presence = records.presences_of(&key).next().transpose()?.map(|it| it.statement);
+        let proposal = records.proposals_by(&key).next().transpose()?.map(|it| it.statement);
+        let vote = records.votes_by(&key).next().transpose()?;
+        let ballot = vote.and_then(|vote| node.stored_statement(&id, &vote.ballot));
+        for statement in [presence, proposal, ballot].iter().flatten() {
+            signers.add_statement(statement);
+        }
+    }
     Ok(signers.found)
 }
 

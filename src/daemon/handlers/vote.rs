@@ -16,21 +16,24 @@
 mod coverage;
 
 use djdns_api::{
+    change::RequestOrigin,
     control::calls::vote as calls,
     failure::{Failure, FailureKind},
     people::ChosenNames,
+    petition::{Petition, PetitionOrigin},
     proposal,
     proposal::{Proposal, ProposalList, ProposalState},
     report::machines::MachinesQuery,
     vote::{BallotDraft, NameScope, NotVotableReason, TallyOverview, TallyReport, TallyRequest},
 };
-use djdns_base::key::RawKey;
+use djdns_base::{key::RawKey, util::message::message};
 use djdns_governance::{Governance, agenda, limits::BALLOT_ROWS_MAX, owners::direct};
 
 use self::coverage::VoteCoverage;
 use super::{
     Api, keys, machines, name_ends, petitions, problems, proposal_list, proposals,
     registry::Handlers,
+    requested,
     review::{self, past},
     statements,
     survey::NodeSurvey,
@@ -76,9 +79,16 @@ fn prepare_ballot(
     for prefix in prefixes {
         let found = match proposal_list::find_proposal_by_prefix(api, page, prefix) {
             Err(unknown) if unknown.kind == FailureKind::NotFound => {
-                let obstacle =
-                    find_mistaken_petition(api, prefix).or_else(|| forgotten(api, page, prefix));
-                return obstacle.map(Err).ok_or(unknown);
+                if let Ok(request) =
+                    petitions::find_by_prefix(api.node, prefix, api.node.timestamp())
+                {
+                    check_proposal_fits(api, page, &request)?;
+                    return Ok(Err(NotVotableReason::Petition(Box::new(request))));
+                }
+                let Some(id) = requested::find_proposal(api.node, page, prefix)? else {
+                    return forgotten(api, page, prefix).map(Err).ok_or(unknown);
+                };
+                proposal_list::find_proposal_by_prefix(api, page, &id.to_string())?
             }
             found => found?,
         };
@@ -143,10 +153,24 @@ fn forgotten(api: Api<'_>, page: &Governance, prefix: &str) -> Option<NotVotable
     Some(NotVotableReason::Closed { id, state: state.unwrap_or(ProposalState::Unknown) })
 }
 
-/// The petition that a voter has taken for a proposal.
-fn find_mistaken_petition(api: Api<'_>, prefix: &str) -> Option<NotVotableReason> {
-    let petition = petitions::find_by_prefix(api.node, prefix, api.node.timestamp()).ok()?;
-    Some(NotVotableReason::Petition(Box::new(petition)))
+/// The id of a request stands for its open proposal only if that does what the request asks for. Any member can cite a request.
+fn check_proposal_fits(api: Api<'_>, page: &Governance, request: &Petition) -> Result<(), Failure> {
+    let mut open = Vec::from_iter(request.parts.iter().filter_map(|part| part.proposal));
+    open.retain(|id| request.origin != PetitionOrigin::Sent && page.proposal(id).is_some());
+
+    for change in review::describe_changes(api, page, open, &[])? {
+        let of_requester = |it: &&RequestOrigin| it.requester == request.author.raw();
+        let mut cited = change.requests.listed.iter().filter(of_requester).peekable();
+        if cited.peek().is_some() && cited.all(|it| it.claimed_by.is_some()) {
+            let fact = message!(
+                "the proposal {} differs from the request {} that it cites",
+                change.id.short(),
+                request.id.short()
+            );
+            return Err(Failure::refused(fact.step("Read the proposal, and vote with its own id")));
+        }
+    }
+    Ok(())
 }
 
 fn report_tally(api: Api<'_>, request: TallyRequest) -> Result<Box<TallyReport>, Failure> {

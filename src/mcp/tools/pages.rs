@@ -301,10 +301,12 @@ fn proposal_to_json(proposal: &Proposal, reviews: &ReviewsById, people: &KeyName
     });
     json!({
         "id": proposal.id.to_string(),
+        "request": proposal.request,
         "state": proposal.state.as_str(),
         "votes_needed": proposal.votes_needed,
         "untrusted": {
             "author": people.display_name(&proposal.author),
+            "requester": proposal.requester.map(|key| people.display_name(&key)),
             "summary": summary.unwrap_or_else(|| vec![proposal.subject.named(people.people())]),
             "records": proposal.diff.iter().take(MCP_ROWS_MAX).collect::<Vec<_>>(),
             "other_hosts": site_external_hosts(proposal.id, reviews),
@@ -335,12 +337,14 @@ fn list_proposals(call: &mut ToolCall) -> Result<Value> {
     let batches = list.batches.iter().map(|batch| {
         json!({
             "id": batch.id.to_string(),
+            "request": batch.request,
             "proposals": batch.size(),
             "votes_needed": batch.votes_needed,
             "is_offered": VotableItem::Batch(batch).awaits_votes(),
             "conflicts_with": batch.rivals.iter().map(|rival| rival.listed_id().to_string()).collect::<Vec<_>>(),
             "untrusted": {
                 "author": people.display_name(&batch.author),
+                "requester": batch.requester.map(|key| people.display_name(&key)),
                 "summary": describe_proposal(batch.id, &reviews, &people),
                 "other_hosts": site_external_hosts(batch.id, &reviews),
             },

@@ -214,7 +214,8 @@ fn is_ratified_after(node: &Node, page: &Governance, operation: &Id, time: u64) 
         return open.cast().any(|(_, cast)| is_later(&cast.ballot.id()));
     }
     let Some(outcome) = page.outcome(operation) else { return false };
-    page.known_seals().any(|head| head.height == outcome.height() && head.time > time)
+    page.first_seal_since(time.saturating_add(1))
+        .is_some_and(|head| head.height <= outcome.height())
 }
 
 /// Seconds by which the clocks of a requester and a host may differ.

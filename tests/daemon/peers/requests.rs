@@ -153,7 +153,7 @@ fn a_light_copy_requests_and_hears_the_decisions() {
         "--as",
         "demo:bob",
     ]);
-    two.says(&["request", "status", &granted], "proposed as operation");
+    two.says(&["request", "status", &granted], "proposed by a member");
     three.run(&[&one.reached_at, &two.reached_at]);
     three.says(&["request", "status"], "no banks");
     three.says(&["request", "status"], ": final");

@@ -126,7 +126,7 @@ class Hierarchy(lab.Test):
 
         self.ben.run("vote", "ourtown", proposal)
         wait_until_says(self.eve, "The link to inn.ourtown was removed", "inbox")
-        wait_until_says(self.eve, "proposed as operation", "request", "status", request)
+        wait_until_says(self.eve, "proposed by a member", "request", "status", request)
         self.assertEqual(self.ben.json("requests", "ourtown")["petitions"], [])
 
     def test_the_author_of_a_link_is_not_told_twice(self):

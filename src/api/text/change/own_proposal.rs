@@ -2,8 +2,9 @@
 
 use djdns_base::util::plural::singular_or_plural;
 
-use super::describe;
+use super::{describe, name_with_aim};
 use crate::{
+    change::Requesters,
     people::{BatchOutcomeCounts, ProposalSetback, ProposalWithSetback},
     sentence::{ChangeReview, RichText, SentencePart},
     text::{sentence::words, shell_word::quote_page_name},
@@ -12,9 +13,7 @@ use crate::{
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`build_review`].
 pub fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
     let cause = match &own.cause {
-        Some(cause) => {
-            words![SentencePart::for_owner(cause.author), " proposal ", describe(cause).aim()]
-        }
+        Some(cause) => name_with_aim(cause),
         None => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
@@ -72,7 +71,9 @@ pub fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
             ("needs more votes", "Members have voted on single changes of it.".into())
         }
     };
-    let headline = words!["Your proposal ", describe(&own.change).aim(), " ", result, "."];
+    let requester = own.change.requests.requesters.as_ref().and_then(Requesters::sole_key);
+    let asked = requester.map_or_default(|key| words!["for ", SentencePart::Person(key), " "]);
+    let headline = words!["Your proposal ", asked, describe(&own.change).aim(), " ", result, "."];
     let reason = Some(reason).filter(|reason| !reason.is_empty());
     [headline].into_iter().chain(reason).chain(describe_batch_progress(own)).collect()
 }
@@ -103,7 +104,7 @@ fn describe_batch_progress(own: &ProposalWithSetback) -> Option<RichText> {
 
 /// The command that takes a proposal further, if there is one.
 pub fn suggest_remedy(own: &ProposalWithSetback) -> Option<String> {
-    let id = own.change.id.short();
+    let id = own.change.shown_id().short();
     if own.setback == ProposalSetback::PartlyInEffect {
         let page = own.change.page.name.to_string();
         return Some(format!(

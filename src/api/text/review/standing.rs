@@ -42,7 +42,7 @@ pub fn describe_proposal_state(state: ProposalState, expires_in: Option<Duration
         (Passed, _) => "has enough votes, and takes effect when it is final",
         (Outvoted, _) => "has lost against another proposal for the same name",
         (Defeated, _) => "can no longer get enough votes",
-        (Waiting, _) => "builds on an earlier change that has not arrived here yet",
+        (Waiting, _) => "waits for an earlier change that it builds on",
         (Displaced, _) => "was replaced by its author",
         (Faulty, _) => "can never take effect",
         (Sealed, _) => "is final",
@@ -180,7 +180,7 @@ pub fn forgotten(id: Id) -> String {
 
 /// The next command that the card of a proposal suggests.
 pub fn next_step(review: &ChangeReview, state: Option<ProposalState>) -> Option<String> {
-    let id = review.id.short();
+    let id = review.shown_id().short();
     match state? {
         ProposalState::Open if !review.is_taken_back => {
             Some(format!("To approve it: `djdns vote {id}`. To reject it, add --reject"))

@@ -1,32 +1,27 @@
 //! Finds out whether an open proposal lacks more votes than it would with the participants and rules that it was made under.
 
-use std::{
-    cell::LazyCell,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::BTreeSet;
 
 use djdns_base::{
-    id::{Id, Kind},
+    id::Id,
     key::{PublicKey, RawKey},
-    util::sort::CompactSort,
 };
 use djdns_governance::{
     Governance, Proposal,
     ballot::Choice,
     limits::POWER_UNITS,
     operation::{RosterChange, Track},
-    statement::Statement,
     tally::{Tally, voters_needed},
 };
-use djdns_node::{Node, log::roster_changes::SealedRosterChange};
+use djdns_history::Records;
+use djdns_node::log::roster_changes::SealedRosterChange;
 use djdns_page::genesis::Parameters;
-use djdns_store::Cursor;
 
 /// The newest change of the roster, if the changes since the proposal have left it further from being accepted.
 ///
 /// `changes` are the sealed changes of the roster, newest first.
 pub(super) fn find_causing_roster_change(
-    node: &Node,
+    records: &Records<'_>,
     page: &Governance,
     changes: &[SealedRosterChange],
     proposal: &Proposal,
@@ -46,15 +41,14 @@ pub(super) fn find_causing_roster_change(
     let mut participants = sealed.roster().len();
     let changed: BTreeSet<RawKey> =
         since.iter().flat_map(|sealed| affected_keys(&sealed.change)).flatten().collect();
-    let logged = LazyCell::new(|| logged_choices(node, &sealed.id(), &id, &changed));
-    for raw in changed.iter().copied() {
+    for raw in changed {
         let key = PublicKey::admit(raw).ok()?;
         let old = power_then(raw);
         let new = sealed.roster().power(&key);
         // The page has forgotten the ballots of a key that has left.
         let choice = match new {
             Some(_) => proposal.vote_by(&key).map(|cast| cast.choice),
-            None if old.is_some() => logged.get(&raw).copied(),
+            None if old.is_some() => records.vote(&id, &key).ok()?.map(|vote| vote.choice),
             None => None,
         };
         let [old_units, new_units] =
@@ -76,40 +70,6 @@ pub(super) fn find_causing_roster_change(
     let now =
         count_missing_votes(&proposal.tally(), track, sealed.parameters(), sealed.roster().len());
     (now > count_missing_votes(&then, track, rules, participants)).then_some(newest)
-}
-
-/// The last choices of these voters on an operation. One read of the log serves all, because a batch removes hundreds.
-fn logged_choices(
-    node: &Node,
-    page: &Id,
-    operation: &Id,
-    voters: &BTreeSet<RawKey>,
-) -> BTreeMap<RawKey, Choice> {
-    let mut targets = vec![*operation];
-    let mut ballots = Vec::new();
-
-    // Without a readable log, none of them has voted.
-    let _ = node.store.read(page, Cursor::START, &mut |record| {
-        if matches!(Kind::from_tag(record.kind), Some(Kind::Batch | Kind::Ballot))
-            && let Ok(statement) = Statement::reopen(&record.bytes)
-        {
-            if statement.as_batch().is_some_and(|batch| batch.operations.contains(operation)) {
-                targets.push(statement.id());
-            }
-            ballots.extend(
-                statement.as_ballot().filter(|ballot| voters.contains(&ballot.voter)).cloned(),
-            );
-        }
-    });
-    ballots.sort_compact_by_key(|ballot| ballot.sequence);
-
-    let mut choices = BTreeMap::new();
-    for ballot in ballots {
-        if let Some(choice) = targets.iter().find_map(|target| ballot.choice(target)) {
-            choices.insert(ballot.voter, choice);
-        }
-    }
-    choices
 }
 
 /// The keys whose power a change sets.

@@ -7,8 +7,8 @@ mod settled;
 pub(in crate::handlers) mod superseded;
 
 use std::{
-    cell::{LazyCell, OnceCell, RefCell},
-    collections::{BTreeMap, BTreeSet, HashSet},
+    cell::{OnceCell, RefCell},
+    collections::{BTreeMap, BTreeSet},
 };
 
 use djdns_api::{
@@ -18,20 +18,21 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
-    BlockingOperation, Fault, Governance, Proposal, State, agenda,
+    Governance, Proposal, State, agenda,
     agenda::AgendaItem,
     ballot::Choice,
-    history::{EndedOperation, Outcome},
+    history::Outcome,
     operation::{Register, Track},
     statement::Statement,
     tally::Tally,
 };
+use djdns_history::Records;
 use djdns_node::{Node, log::roster_changes::SealedRosterChange};
 
 use self::batches::GroupedSetback;
 use super::{more_votes, reported::ReportedHeights};
 use crate::{
-    handlers::{Api, last_votes::read_last_choices, operations::read_statement, review, survey},
+    handlers::{Api, fates, review, survey},
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
 };
 
@@ -41,7 +42,7 @@ struct SetbackRow {
     id: Id,
     setback: ProposalSetback,
     cause: Option<Id>,
-    /// Whether the author has nothing to do about it, because the change was taken back or proposed again.
+    /// Whether the author has nothing to do about it, because the change was proposed again.
     is_settled: bool,
 }
 
@@ -64,27 +65,28 @@ pub(in crate::handlers) fn list_setbacks(
     let mut all = Vec::new();
     for page in survey::in_order(node) {
         let id = page.page().id();
-        let former = LazyCell::new(|| {
-            HashSet::<PublicKey>::from_iter(page.closed().filter_map(|(_, ended)| ended.author))
-        });
-        let is_known =
-            |key: &&PublicKey| page.page().roster().power(key).is_some() || former.contains(key);
-        let authors = Vec::from_iter(authors.iter().filter(is_known));
         if authors.is_empty() || !node.page_role(page.page()).is_user_asked_to_vote() {
             continue;
         }
         let reported = ReportedHeights::read(node, &id);
-        let history = ProposalHistory::new(node, &page, &reported);
-        let failed = history.recently_ended().filter(|(_, ended)| has_failed(ended));
-        if let Some(newest) = failed.map(|(_, ended)| ended.outcome.height()).max() {
-            reported.record_and_save(node, &id, newest);
-        }
+        let history = ProposalHistory::new(node, &page, &reported)?;
 
         let mut rows = Vec::new();
+        let mut newest = None;
         for author in authors {
-            for GroupedSetback { row, parts } in history.list_setbacks(author) {
+            let failure = history.records.failures_of(author, history.old_height).next();
+            let outcome = failure.transpose()?.and_then(|record| record.outcome);
+            if outcome.is_none() && page.page().roster().power(author).is_none() {
+                continue;
+            }
+            newest = newest.max(outcome.map(Outcome::height));
+
+            for GroupedSetback { row, parts } in history.list_setbacks(author)? {
                 rows.push((row, parts, author.raw()));
             }
+        }
+        if let Some(newest) = newest {
+            reported.record_and_save(node, &id, newest);
         }
         if rows.is_empty() {
             continue;
@@ -103,22 +105,18 @@ pub(in crate::handlers) fn list_setbacks(
     Ok(all)
 }
 
-/// Whether this is the end of an operation that has not taken effect.
-fn has_failed(ended: &EndedOperation) -> bool {
-    ended.author.is_some() && !matches!(ended.outcome, Outcome::Sealed(_))
-}
-
 /// The proposals of one page.
 struct ProposalHistory<'a> {
     node: &'a Node,
     page: &'a Governance,
+    records: Records<'a>,
     /// Proposals that failed up to this height are no longer reported.
-    old_height: Option<u64>,
+    old_height: u64,
     /// The sealed changes of the roster, read at the first use.
     roster: OnceCell<Vec<SealedRosterChange>>,
     /// The changes of the roster that are on their way, by their fingerprints.
     pending_roster_changes: OnceCell<BTreeMap<Id, Vec<Id>>>,
-    /// The last result of [`more_votes::find_causing_roster_change`], which may read the log. It holds for the like operations of a batch.
+    /// The last result of [`more_votes::find_causing_roster_change`]. It holds for the like operations of a batch.
     last_vote_count: RefCell<Option<(VoteCount, Option<Id>)>>,
 }
 
@@ -136,46 +134,33 @@ impl<'a> ProposalHistory<'a> {
         node: &'a Node,
         page: &'a Governance,
         reported: &ReportedHeights,
-    ) -> ProposalHistory<'a> {
-        ProposalHistory {
+    ) -> Result<ProposalHistory<'a>, Failure> {
+        Ok(ProposalHistory {
             node,
             page,
-            old_height: reported.long_reported_height(node.timestamp()),
+            records: node.records(&page.page().id())?,
+            old_height: reported.long_reported_height(node.timestamp()).unwrap_or(0),
             roster: OnceCell::new(),
             pending_roster_changes: OnceCell::new(),
             last_vote_count: RefCell::new(None),
-        }
+        })
     }
 
-    fn list_setbacks(&self, author: &PublicKey) -> Vec<GroupedSetback> {
-        let mut joined = self.group_by_batch(author, &self.list_rows(author));
+    fn list_setbacks(&self, author: &PublicKey) -> Result<Vec<GroupedSetback>, Failure> {
+        let mut joined = self.group_by_batch(author, &self.list_rows(author)?)?;
 
         // A failure is easier to understand before its consequences.
         joined.sort_compact_by_key(|group| group.row.setback == ProposalSetback::ParentFailed);
         joined.truncate(SUPERSEDED_TOLD_MAX);
-        joined
+        Ok(joined)
     }
 
-    /// The setback of each operation, also if it is settled.
-    fn list_rows(&self, author: &PublicKey) -> Vec<SetbackRow> {
+    /// The setback of each operation that its author has not taken back, also if it is settled.
+    fn list_rows(&self, author: &PublicKey) -> Result<Vec<SetbackRow>, Failure> {
         let mut rows = self.list_open_setbacks(author);
-        let mut failed = self.list_failed_operations(author);
-
-        // Withdrawn operations have no approval. Many of them must not crowd out a real loss.
-        if failed.len() > INBOX_OPERATIONS_MAX {
-            failed.sort_compact_by_key(|(_, ended)| {
-                ended.tally.is_some_and(|tally| tally.approvers == 0)
-            });
-            failed.truncate(INBOX_OPERATIONS_MAX);
-        }
-        rows.extend(
-            failed.into_iter().filter_map(|(id, ended)| self.setback_for_failed(*id, ended)),
-        );
-        if rows.is_empty() {
-            return Vec::new();
-        }
-        self.mark_settled_rows(author, &mut rows);
-        rows
+        rows.extend(self.list_failures(author)?);
+        self.mark_settled_rows(author, &mut rows)?;
+        Ok(rows)
     }
 
     /// The setbacks of the open operations of which this key is the author or a co-author.
@@ -199,34 +184,35 @@ impl<'a> ProposalHistory<'a> {
         rows
     }
 
-    /// The operations and batches whose end has not been reported for long.
-    fn recently_ended(&self) -> impl Iterator<Item = (&Id, EndedOperation)> {
-        self.page.closed().filter(|(_, ended)| Some(ended.outcome.height()) > self.old_height)
-    }
+    /// The setbacks of the recently failed operations of which this key is the author or a co-author.
+    fn list_failures(&self, author: &PublicKey) -> Result<Vec<SetbackRow>, Failure> {
+        let mut rows = Vec::new();
+        for record in self.records.failures_of(author, self.old_height).take(INBOX_OPERATIONS_MAX) {
+            let record = record?;
+            let id = record.id();
+            let (Some(operation), Some(outcome)) =
+                (record.statement.as_operation(), record.outcome)
+            else {
+                continue;
+            };
 
-    /// The recent operations that have ended without effect, of which this key is the author or a co-author.
-    fn list_failed_operations(&self, author: &PublicKey) -> Vec<(&Id, EndedOperation)> {
-        let mut failed = Vec::new();
-        let mut foreign = BTreeSet::new();
-        for (id, ended) in self.recently_ended().filter(|(_, ended)| has_failed(ended)) {
-            if ended.author == Some(*author) {
-                failed.push((id, ended));
-            } else if ended.tally.is_some_and(|tally| tally.approvers > 0) {
-                failed.push((id, ended));
-                foreign.insert(*id);
+            // Her withdrawal on another machine can arrive after the end.
+            let is_withdrawn = record.author() == *author
+                && record.author_vote.as_ref().is_some_and(|vote| vote.choice != Choice::Approve);
+            if is_withdrawn {
+                continue;
             }
-        }
 
-        let votes = read_last_choices(self.node, &self.page.page().id(), author, &foreign);
-        failed.retain(|(id, _)| {
-            !foreign.contains(id) || votes.get(id).is_some_and(|vote| vote.is_coauthor)
-        });
-        failed
+            let (setback, cause) =
+                fates::explain_failure(&self.records, self.page, &id, operation, outcome)?;
+            rows.push(SetbackRow::new(id, setback, cause));
+        }
+        Ok(rows)
     }
 
     fn find_statement(&self, id: &Id) -> Option<Statement> {
         let open = self.page.proposal(id).map(|open| open.statement().clone());
-        open.or_else(|| read_statement(self.node, id))
+        open.or_else(|| self.node.stored_statement(&self.page.page().id(), id))
     }
 
     /// `None` if the proposal has no setback, or its author has taken it back.
@@ -237,34 +223,23 @@ impl<'a> ProposalHistory<'a> {
         proposal: &Proposal,
         author: &PublicKey,
     ) -> Option<SetbackRow> {
-        let page = self.page;
-        let id = proposal.statement().id();
-        let own_choice = proposal.last_vote(author).map(|vote| vote.choice);
-        let state = page.state(proposal);
-        let hindrance = page.find_blocking_operation(proposal);
-        let setback = |setback, cause| SetbackRow::new(id, setback, cause);
-        Some(match (&state, hindrance) {
-            (State::Ratified | State::Faulty(Fault::ChainFull), _) | (State::Passed, None) => {
-                return None;
+        if proposal.last_vote(author).is_some_and(|vote| vote.choice != Choice::Approve) {
+            return None;
+        }
+
+        let row = |setback, cause| SetbackRow::new(proposal.statement().id(), setback, cause);
+        let is_stranded = item.is_operation_stranded(proposal);
+        match (fates::find_open_setback(self.page, proposal), self.page.state(proposal)) {
+            (Some((ProposalSetback::Blocked, _)), _) | (None, State::Open | State::Waiting)
+                if is_stranded =>
+            {
+                Some(row(ProposalSetback::Incomplete, None))
             }
-            _ if own_choice.is_some_and(|choice| choice != Choice::Approve) => return None,
-            (State::Defeated, _) => setback(ProposalSetback::Rejected, None),
-            (State::Displaced(by), _) => setback(ProposalSetback::Displaced, Some(*by)),
-            (State::Faulty(_), _) => setback(ProposalSetback::Impossible, None),
-            (_, Some(BlockingOperation::Rival(by))) => {
-                setback(ProposalSetback::Outranked, Some(by))
-            }
-            (State::Outvoted(by), _) => setback(ProposalSetback::Outranked, Some(*by)),
-            (_, Some(BlockingOperation::FailedParent(parent))) => {
-                setback(ProposalSetback::ParentFailed, Some(parent))
-            }
-            _ if item.is_operation_stranded(proposal) => setback(ProposalSetback::Incomplete, None),
-            (State::Open, _) if is_partial => setback(ProposalSetback::PartlyInEffect, None),
-            (State::Passed | State::Waiting, Some(BlockingOperation::OpenParent(parent))) => {
-                setback(ProposalSetback::Blocked, Some(parent))
-            }
-            (State::Open | State::Waiting, _) => self.setback_for_undecided(item, proposal)?,
-        })
+            (Some((setback, cause)), _) => Some(row(setback, cause)),
+            (None, State::Open) if is_partial => Some(row(ProposalSetback::PartlyInEffect, None)),
+            (None, State::Open | State::Waiting) => self.setback_for_undecided(item, proposal),
+            (None, _) => None,
+        }
     }
 
     /// The newest sealed changes of the roster, newest first.
@@ -286,7 +261,7 @@ impl<'a> ProposalHistory<'a> {
         }
 
         let cause = more_votes::find_causing_roster_change(
-            self.node,
+            &self.records,
             self.page,
             self.sealed_roster_changes(),
             proposal,
@@ -318,35 +293,5 @@ impl<'a> ProposalHistory<'a> {
         }
         let has_lost_a_vote = proposal.cast().any(|(_, cast)| cast.choice == Choice::Withdraw);
         has_lost_a_vote.then(|| SetbackRow::new(id, ProposalSetback::VoteWithdrawn, None))
-    }
-
-    fn setback_for_failed(&self, id: Id, ended: EndedOperation) -> Option<SetbackRow> {
-        let statement = self.find_statement(&id)?;
-        let operation = statement.as_operation()?;
-        let sealed = self.page.page();
-        let track = operation.change.track();
-        let rules = sealed.parameters();
-        let parent = operation.change.parent();
-        let is_rejected =
-            ended.tally.is_some_and(|tally| tally.reject > 0 && tally.is_defeated(track, rules));
-        let had_votes =
-            ended.tally.is_some_and(|tally| tally.is_eligible(track, rules, sealed.roster().len()));
-        let base = |id: &Id| Some(self.find_statement(id)?.as_operation()?.base);
-        let has_parent_failed = match self.page.outcome(&parent) {
-            None | Some(Outcome::Sealed(_)) => false,
-            // With the same base, both have expired at once.
-            Some(Outcome::Expired(_)) => had_votes || base(&parent) != Some(operation.base),
-            Some(_) => true,
-        };
-        let (setback, cause) = match ended.outcome {
-            Outcome::AuthorGone(_) if !has_parent_failed => (ProposalSetback::AuthorLeft, None),
-            _ if is_rejected => (ProposalSetback::Rejected, None),
-            _ if has_parent_failed => (ProposalSetback::ParentFailed, Some(parent)),
-            Outcome::Superseded { by, .. } => (ProposalSetback::Superseded, Some(by)),
-            Outcome::Expired(_) if had_votes => (ProposalSetback::NotSealedInTime, None),
-            Outcome::Expired(_) => (ProposalSetback::Expired, None),
-            _ => (ProposalSetback::Impossible, None),
-        };
-        Some(SetbackRow::new(id, setback, cause))
     }
 }

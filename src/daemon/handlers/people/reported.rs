@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use djdns_base::{id::Id, time::Timestamp};
-use djdns_node::{Node, limits::SUPERSEDED_TOLD, sentence};
+use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 use djdns_page::codec;
 use djdns_store::page_files::PageFile;
 
@@ -18,7 +18,7 @@ pub(super) struct ReportedHeights(Vec<(Timestamp, u64)>);
 
 impl ReportedHeights {
     pub(crate) fn read(node: &Node, page: &Id) -> ReportedHeights {
-        let stored = node.store.read_page_file(page, PageFile::Reported);
+        let stored = node.read_page_file(page, PageFile::Reported);
         ReportedHeights(
             stored.and_then(|bytes| codec::reader::from_slice(&bytes).ok()).unwrap_or_default(),
         )
@@ -48,10 +48,10 @@ impl ReportedHeights {
     pub(crate) fn record_and_save(mut self, node: &Node, page: &Id, height: u64) {
         if self.record_report(height, node.timestamp())
             && let Err(error) =
-                node.store.set_page_file(page, PageFile::Reported, Some(&codec::encode(&self.0)))
+                node.save_page_file(page, PageFile::Reported, &codec::encode(&self.0))
         {
             // The proposals are then reported for longer.
-            tracing::debug!(%page, "cannot save which failed proposals were reported: {}", sentence(error));
+            tracing::debug!(%page, "cannot save which failed proposals were reported: {error}");
         }
     }
 }

@@ -34,7 +34,7 @@ use djdns_node::{
 };
 use djdns_page::{entry::RecordSet, name::Owner};
 
-use super::{ChangeDescriber, KnownOperation};
+use super::{ChangeDescriber, KnownOperation, requesters::RequestShare};
 use crate::limits::{REVIEW_CITING_VOTERS_MAX, REVIEW_REQUESTS_MAX};
 
 /// The whole requests for records in a page's inbox.
@@ -136,7 +136,7 @@ fn is_at_or_below(name: &Owner, top: &Owner) -> bool {
 }
 
 /// The ballots on open operations that may cite a request: first the author's, then some of the other voters.
-pub(super) fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
+fn open_ballots<'a>(open: &[&'a Proposal]) -> Vec<&'a Statement> {
     let own = open.iter().filter_map(|proposal| proposal.vote_by(&proposal.statement().author()));
     let first = open.iter().take(REVIEW_REQUESTS_MAX);
     let others = first
@@ -152,6 +152,16 @@ impl ChangeDescriber<'_> {
         self.held.get_or_init(|| InboxRequests::read(self.api.node, self.page))
     }
 
+    /// The requests behind open or ended operations.
+    pub(super) fn find_requests(&self, ids: &[Id], tense: ChangeTense) -> CitedRequests {
+        let open: Vec<&Proposal> = ids.iter().filter_map(|id| self.page.proposal(id)).collect();
+        let ended = self.read_citing_ballots(ids);
+
+        let mut ballots = open_ballots(&open);
+        ballots.extend(&ended);
+        self.find_cited_requests(ids, &ballots, tense)
+    }
+
     /// The requests behind operations. Of several ballots that cite one request, the first counts.
     pub(super) fn find_cited_requests(
         &self,
@@ -160,6 +170,7 @@ impl ChangeDescriber<'_> {
         tense: ChangeTense,
     ) -> CitedRequests {
         let mut all = CitedRequests::default();
+        let mut shares = Vec::new();
         let mut read = HashSet::new();
         let mut cited = HashSet::new();
         let mut members: Option<HashSet<&Id>> = None;
@@ -175,7 +186,7 @@ impl ChangeDescriber<'_> {
                 let members = members.get_or_insert_with(|| ids.iter().collect());
                 let rows = ballot.rows.iter().map(|(id, _)| *id);
                 let rows = rows.partition(|id| members.contains(id));
-                all.listed.extend(self.describe_cited_request(
+                shares.extend(self.describe_cited_request(
                     citation,
                     Some(statement.author()),
                     rows,
@@ -198,13 +209,10 @@ impl ChangeDescriber<'_> {
             let citation = RequestCitation::from_petition(
                 &self.inbox_requests().requests[&request].parts[0].petition,
             );
-            all.listed.extend(self.describe_cited_request(
-                citation,
-                None,
-                (ids, Vec::new()),
-                tense,
-            ));
+            shares.extend(self.describe_cited_request(citation, None, (ids, Vec::new()), tense));
         }
+        all.requesters = self.find_requesters(ids, &shares, tense);
+        all.listed = shares.into_iter().map(|share| share.origin).collect();
         all.listed.sort_compact_by_cached_key(|request| {
             (request.from_owner != Some(false), request.names.first().cloned())
         });
@@ -218,6 +226,11 @@ impl ChangeDescriber<'_> {
         all.listed.truncate(REVIEW_REQUESTS_MAX);
         if tense == ChangeTense::Wants {
             all.objections = self.find_request_objections(ids);
+        }
+
+        // A requester who has withdrawn no longer wants it.
+        if all.objections.iter().any(|it| it.refused_by == it.requester) {
+            all.requesters = None;
         }
         all
     }
@@ -281,7 +294,7 @@ impl ChangeDescriber<'_> {
         voter: Option<PublicKey>,
         (shown, rest): (Vec<Id>, Vec<Id>),
         tense: ChangeTense,
-    ) -> Option<RequestOrigin> {
+    ) -> Option<RequestShare> {
         let entries = |ids: &[Id]| -> Vec<EntryChange> {
             let found = ids.iter().map(|id| self.find_operation(id));
             found
@@ -335,7 +348,7 @@ impl ChangeDescriber<'_> {
         let zone_sender = (is_zone_file && tense == ChangeTense::Wants)
             .then(|| zone_sender::classify_sender(requester, held.job));
         let requester = requester.raw();
-        Some(RequestOrigin {
+        let origin = RequestOrigin {
             requester,
             names,
             words,
@@ -343,6 +356,7 @@ impl ChangeDescriber<'_> {
             from_owner,
             claimed_by,
             zone_sender,
-        })
+        };
+        Some(RequestShare { request: citation.request, origin, operations: shown })
     }
 }

@@ -3,7 +3,7 @@
 use djdns_api::{
     change::{ChangeDetails, ChangeTense},
     control::calls::timeline as calls,
-    failure::Failure,
+    failure::{Failure, FailureKind},
     timeline::ProposedEntry,
 };
 use djdns_base::{id::Id, key::PublicKey};
@@ -14,7 +14,7 @@ use super::{
     past::{events, last_change, proposal, unseen},
     undoing::{self, CandidateChange},
 };
-use crate::handlers::{petition_changes, registry::Handlers};
+use crate::handlers::{petition_changes, registry::Handlers, requested};
 
 pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::FindLastChange { page, owner }| {
@@ -23,7 +23,12 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::LocateProposal { page, digits }| {
         let page = page.map(|page| cx.node.select(&page)).transpose()?;
-        proposal::find(cx.node, page.as_ref(), &digits)
+        match proposal::find(cx.node, page.as_ref(), &digits) {
+            Err(unknown) if unknown.kind == FailureKind::NotFound => {
+                requested::locate_proposal(cx.node, page.as_ref(), &digits)?.ok_or(unknown)
+            }
+            found => found,
+        }
     });
     handlers.add(|cx, calls::FindBatchOf { page, operation }| {
         proposal::find_batch_of(cx.node, &cx.node.select(&page.to_string())?, operation)

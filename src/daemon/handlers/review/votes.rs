@@ -185,7 +185,8 @@ fn compute_shortfall(
         let mut deciders = Vec::new();
         if matches!(needed, MissingApprovals::About { least: 1, .. }) {
             let strongest = page.waiting_delegates(proposal).into_iter().take(REVIEW_PEOPLE_MAX);
-            let deciding = strongest.filter(|key| lent::is_deciding_vote(page, proposal, key));
+            let deciding = strongest
+                .filter(|key| !page.is_away(key) && lent::is_deciding_vote(page, proposal, key));
             deciders.extend(deciding);
         }
 
@@ -250,12 +251,18 @@ fn search_voter_combinations(
     };
     let (enough, too_few): (Vec<u32>, Vec<u32>) = (0..1u32 << missing.len())
         .partition(|set| is_enough(&page.tally_with_approvals(proposal, &mut members(*set))));
-    let Some(smallest) = enough.into_iter().min_by_key(|set| set.count_ones()) else {
+    let has_lender = |set: u32| members(set).any(|key| page.is_away(key));
+    let Some(smallest) = enough.into_iter().min_by_key(|set| (set.count_ones(), has_lender(*set)))
+    else {
         return MissingApprovals::Blocked;
     };
     MissingApprovals::Between {
         least: smallest.count_ones() as usize,
         most: too_few.iter().map(|set| set.count_ones() as usize + 1).max().unwrap_or(0),
-        enough: members(smallest).copied().collect(),
+        enough: if has_lender(smallest) {
+            Vec::new()
+        } else {
+            members(smallest).copied().collect()
+        },
     }
 }

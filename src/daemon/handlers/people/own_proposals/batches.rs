@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use djdns_api::{
+    failure::Failure,
     people::{BatchOutcomeCounts, ProposalSetback},
     report::effect::fingerprint,
 };
@@ -15,7 +16,6 @@ use djdns_governance::{
 };
 
 use super::{ProposalHistory, SetbackRow};
-use crate::limits::INBOX_OPERATIONS_MAX;
 
 /// The setback of an operation outside batches, or of a whole batch.
 pub(super) struct GroupedSetback {
@@ -29,16 +29,16 @@ impl ProposalHistory<'_> {
         &self,
         author: &PublicKey,
         rows: &[SetbackRow],
-    ) -> Vec<GroupedSetback> {
+    ) -> Result<Vec<GroupedSetback>, Failure> {
         let mut joined = Vec::new();
         for row in rows.iter().filter(|row| !row.is_settled) {
             joined.push(GroupedSetback { row: *row, parts: BatchOutcomeCounts::default() });
         }
         if joined.is_empty() {
-            return joined;
+            return Ok(joined);
         }
 
-        for batch in self.find_author_batches(author, rows) {
+        for batch in self.find_author_batches(author, rows)? {
             let is_part = |group: &GroupedSetback| contains_operation(&batch, &group.row.id);
             let Some(place) = joined.iter().position(is_part) else { continue };
             let members: Vec<SetbackRow> =
@@ -56,20 +56,27 @@ impl ProposalHistory<'_> {
             });
             let Some(first) = first else { continue };
 
-            let parts = self.summarize_batch_parts(author, &batch, &members, rows);
+            let parts = self.summarize_batch_parts(author, &batch, &members, rows)?;
             joined[place] = GroupedSetback { row: SetbackRow { id: batch.id(), ..*first }, parts };
             joined.retain(|group| !is_part(group));
         }
-        joined
+        Ok(joined)
     }
 
     /// The batches of an author or co-author. An operation can be in several, so the batch that fits best comes first.
-    fn find_author_batches(&self, author: &PublicKey, rows: &[SetbackRow]) -> Vec<Statement> {
+    fn find_author_batches(
+        &self,
+        author: &PublicKey,
+        rows: &[SetbackRow],
+    ) -> Result<Vec<Statement>, Failure> {
         let page = self.page;
         let mut batches: Vec<Statement> = page.batches().cloned().collect();
-        let ended = self.recently_ended().filter(|(_, ended)| ended.author.is_none());
-        batches
-            .extend(ended.take(INBOX_OPERATIONS_MAX).filter_map(|(id, _)| self.find_statement(id)));
+        let mut known: BTreeSet<Id> = batches.iter().map(Statement::id).collect();
+        for row in rows.iter().filter(|row| !row.is_settled) {
+            let listing = self.records.proposal(&row.id)?.map_or_default(|record| record.batches);
+            let ended = listing.into_iter().filter(|id| known.insert(*id));
+            batches.extend(ended.filter_map(|id| self.find_statement(&id)));
+        }
 
         // She is the co-author of another member's batch only if she has proposed all of it.
         let ids = BTreeSet::from_iter(rows.iter().map(|row| row.id));
@@ -85,7 +92,7 @@ impl ProposalHistory<'_> {
                 rows.iter().filter(|row| !row.is_settled && !contains_operation(batch, &row.id));
             (page.is_batch_replaced(batch), missed.count())
         });
-        batches
+        Ok(batches)
     }
 
     fn summarize_batch_parts(
@@ -94,14 +101,14 @@ impl ProposalHistory<'_> {
         batch: &Statement,
         members: &[SetbackRow],
         rows: &[SetbackRow],
-    ) -> BatchOutcomeCounts {
+    ) -> Result<BatchOutcomeCounts, Failure> {
         let mut parts = BatchOutcomeCounts::default();
         parts.set_back.extend(members.iter().map(|row| row.id));
 
         // Members are admitted one after another, so that is no fault of their batch.
         let first = members.first().and_then(|row| self.find_change(&row.id));
         if first.is_none_or(|change| change.register() == Register::Roster) {
-            return parts;
+            return Ok(parts);
         }
         parts.total = batch_operations(batch).len();
         parts.in_effect =
@@ -112,6 +119,12 @@ impl ProposalHistory<'_> {
             settled.extend(self.find_change(&row.id));
         }
 
+        for id in batch_operations(batch).iter().filter(|id| !is_in_effect(self.page, id)) {
+            if self.records.vote(id, author)?.is_some_and(|vote| vote.choice != Choice::Approve) {
+                settled.extend(self.find_change(id));
+            }
+        }
+
         // A change that is only settled because it has failed twice is still wanted.
         if !settled.is_empty() {
             let unsettled = rows.iter().filter(|row| !row.is_settled);
@@ -120,17 +133,12 @@ impl ProposalHistory<'_> {
             settled.retain(|change| !wanted.contains(&fingerprint(change)));
         }
 
-        for open in batch_operations(batch).iter().filter_map(|id| self.page.proposal(id)) {
-            if open.last_vote(author).is_some_and(|vote| vote.choice != Choice::Approve) {
-                settled.push(open.operation().change.clone());
-            }
-        }
         for change in settled {
             if let Register::Entry(owner) = change.register() {
                 parts.settled.push(owner);
             }
         }
-        parts
+        Ok(parts)
     }
 
     fn find_change(&self, id: &Id) -> Option<Change> {

@@ -2,150 +2,132 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_api::report::effect::fingerprint;
+use djdns_api::{failure::Failure, report::effect::fingerprint};
 use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{
     BlockingOperation, Proposal, State,
     ballot::Choice,
-    corrections::LastVote,
     history::Outcome,
     limits::SOFT_CHAIN_MAX,
     operation::{Change, Operation, Register, RosterChange},
-    reason::Reason,
     statement::Statement,
 };
-use djdns_node::{
-    limits::REVIEW_ROSTER_STEPS_MAX, log::versions::EntryVersionLog, petitions::inbox::objections,
-};
+use djdns_history::Vote;
+use djdns_node::{limits::REVIEW_ROSTER_STEPS_MAX, petitions::inbox::objections};
 use djdns_page::delta::EntryDelta;
 
 use super::{ProposalHistory, SetbackRow};
-use crate::handlers::{
-    entry_version::find_records_at_version,
-    last_votes::{read_last_choices, read_last_votes},
-};
+use crate::handlers::entry_version::find_records_at_version;
 
 impl ProposalHistory<'_> {
-    /// Marks the failed operations that were withdrawn or made again. Of equal operations only the first stays.
-    pub(super) fn mark_settled_rows(&self, author: &PublicKey, rows: &mut [SetbackRow]) {
-        // Only the log has the ballots and the earlier records of ended operations.
-        let read_choices = |ids: &BTreeSet<Id>| {
-            let ended = ids.iter().copied().filter(|id| self.page.proposal(id).is_none());
-            read_last_choices(self.node, &self.page.page().id(), author, &ended.collect())
-        };
-        let failed = rows.iter().filter(|row| row.has_failed()).map(|row| row.id);
-        let own_choices = read_choices(&failed.collect());
-
-        let outdated = self.find_outdated_grants(author, &own_choices);
-
-        let mut failures = Vec::new();
-        let mut ended = BTreeSet::new();
+    /// Marks the failed operations that were made again. Of equal operations only the first stays.
+    pub(super) fn mark_settled_rows(
+        &self,
+        author: &PublicKey,
+        rows: &mut [SetbackRow],
+    ) -> Result<(), Failure> {
+        let mut seen = BTreeSet::new();
+        // The rows that only their records decide, each with her later operations on the name.
+        let mut undecided = Vec::new();
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
-            // Each correction withdraws an operation, so these are the most. Their successors would take long to find.
-            if outdated.contains(&row.id)
-                || own_choices.get(&row.id).is_some_and(|vote| vote.choice != Choice::Approve)
-            {
+            let Some(record) = self.records.proposal(&row.id)? else { continue };
+            let Some(failed) = record.statement.as_operation() else { continue };
+            if record.retried_by.contains(author) {
                 row.is_settled = true;
                 continue;
             }
 
-            let Some(statement) = self.find_statement(&row.id) else { continue };
-            let Some(operation) = statement.as_operation() else { continue };
-            let successors = match &operation.change {
-                Change::SetRoster(_) => Vec::new(),
-                _ => self.find_later_operations(row.id, operation),
-            };
-
-            ended.insert(row.id);
-            ended.extend(successors.iter().map(Statement::id));
-            failures.push((row, operation.clone(), successors));
-        }
-
-        ended.retain(|id| self.page.proposal(id).is_none());
-        let is_known = ended.iter().all(|id| own_choices.contains_key(id));
-        let choices = if is_known { own_choices } else { read_choices(&ended) };
-        let vote = |id: &Id| match self.page.proposal(id) {
-            Some(open) => open.last_vote(author),
-            None => choices.get(id).copied(),
-        };
-        let versions = std::cell::LazyCell::new(|| {
-            EntryVersionLog::read_for_operations(
-                self.node,
-                self.page.page(),
-                &Vec::from_iter(ended),
-            )
-            .ok()
-        });
-        let delta = |id: &Id| self.open_delta(id).or_else(|| ended_delta(versions.as_ref()?, id));
-
-        let mut seen = BTreeSet::new();
-        for (row, failed, successors) in failures {
-            let own_vote = vote(&row.id);
+            let own_vote = self.records.vote(&row.id, author)?;
             let change = fingerprint(&failed.change);
+            let successors = self.find_later_operations(row.id, failed);
+
             let mut operations = successors.iter().filter_map(Statement::as_operation);
-            row.is_settled = own_vote.is_some_and(|vote| vote.choice != Choice::Approve)
+            let is_outdated = own_vote.as_ref().is_some_and(|vote| self.is_outdated_grant(vote));
+            row.is_settled = is_outdated && record.outcome.is_some()
                 || !seen.insert(change)
                 || operations.any(|other| fingerprint(&other.change) == change)
                 || self.is_roster_change_repeated(row.id, &failed.change);
-            if row.is_settled {
+            if row.is_settled || successors.is_empty() {
                 continue;
             }
 
-            // An earlier change of hers that has won is no replacement.
-            let since = own_vote.map_or(0, |vote| vote.sequence);
-            let is_for_request = own_vote.is_some_and(|vote| vote.cites_request);
-            let mut later = Vec::new();
-            for other in &successors {
-                let Some(vote) = vote(&other.id()) else { continue };
-
-                // A request that she has approved is the requester's change, and does not replace her own.
-                if vote.cites_request && !is_for_request {
-                    continue;
-                }
-
-                let is_own = other.author() == *author || vote.is_coauthor;
-                if is_own && vote.choice == Choice::Approve && vote.sequence > since {
-                    later.push(other.id());
-                }
+            let later = self.select_own_later(author, own_vote.as_ref(), &successors)?;
+            match &failed.change {
+                Change::SetEntry(set) => undecided.push((row, set.owner.clone(), later)),
+                _ => row.is_settled = !later.is_empty(),
             }
-
-            row.is_settled = match &failed.change {
-                _ if successors.is_empty() => false,
-                Change::SetRoster(_) => false,
-                Change::SetLink(_) => !later.is_empty(),
-                Change::SetEntry(set) => {
-                    let served = self.page.ratified(&set.owner).0;
-                    let later: Vec<EntryDelta> = later.iter().filter_map(delta).collect();
-                    delta(&row.id)
-                        .is_some_and(|failed| failed.is_settled(served.as_slice(), &later))
-                }
-            };
         }
+
+        let compared =
+            undecided.iter().flat_map(|(row, _, later)| later.iter().copied().chain([row.id]));
+        let deltas = self.read_deltas(compared.collect())?;
+        for (row, owner, later) in undecided {
+            let served = self.page.ratified(&owner).0;
+            let later: Vec<_> = later.iter().filter_map(|id| deltas.get(id).cloned()).collect();
+            row.is_settled =
+                deltas.get(&row.id).is_some_and(|it| it.is_settled(served.as_slice(), &later));
+        }
+        Ok(())
     }
 
-    /// Those of these operations that were for a request which its author has replaced. A retry would bring its outdated records back.
-    fn find_outdated_grants(
+    /// Whether a vote was for a request that its author has replaced. A retry would bring its outdated records back.
+    fn is_outdated_grant(&self, vote: &Vote) -> bool {
+        let cited = vote.reason.marks.citation.as_ref();
+        cited.is_some_and(|it| objections::is_replaced(self.node, &self.page.page().id(), it))
+    }
+
+    /// The successors that she has proposed after her vote on the failed operation. An earlier change that has won is no replacement.
+    fn select_own_later(
         &self,
         author: &PublicKey,
-        votes: &BTreeMap<Id, LastVote>,
-    ) -> BTreeSet<Id> {
-        let page = self.page.page().id();
-        let grants = votes.iter().filter(|(_, vote)| vote.cites_request).map(|(id, _)| *id);
-        let citations =
-            read_last_votes(self.node, &page, author, &grants.collect(), |ballot, _| {
-                Reason::read(&ballot.reason).marks.citation
-            });
+        own_vote: Option<&Vote>,
+        successors: &[Statement],
+    ) -> Result<Vec<Id>, Failure> {
+        let since = own_vote.map_or(0, |vote| vote.sequence);
+        let is_for_request = |vote: &Vote| vote.reason.marks.citation.is_some();
 
-        let is_replaced = |citation| objections::is_replaced(self.node, &page, &citation);
-        citations
-            .into_iter()
-            .filter_map(|(id, citation)| citation.is_some_and(is_replaced).then_some(id))
-            .collect()
+        let mut later = Vec::new();
+        for other in successors {
+            let Some(vote) = self.records.vote(&other.id(), author)? else { continue };
+
+            // A request that she has approved is the requester's change, and does not replace her own.
+            if is_for_request(&vote) && !own_vote.is_some_and(is_for_request) {
+                continue;
+            }
+            let is_own = other.author() == *author || vote.is_coauthor();
+            if is_own && vote.choice == Choice::Approve && vote.sequence > since {
+                later.push(other.id());
+            }
+        }
+        Ok(later)
+    }
+
+    /// What these operations add to their entries, and remove from them.
+    fn read_deltas(&self, ids: BTreeSet<Id>) -> Result<BTreeMap<Id, EntryDelta>, Failure> {
+        let mut deltas = BTreeMap::new();
+        let mut ended = Vec::new();
+        for id in ids {
+            match self.page.proposal(&id).map(|open| &open.operation().change) {
+                Some(Change::SetEntry(set)) => {
+                    let before = find_records_at_version(self.page, &set.owner, set.parent);
+                    deltas.insert(id, EntryDelta::new(before.as_slice(), &set.sets));
+                }
+                Some(_) => {}
+                None => ended.push(id),
+            }
+        }
+
+        for (id, change) in
+            ended.iter().zip(self.node.find_entry_changes(self.page.page(), &ended)?)
+        {
+            let Some(change) = change else { continue };
+            let delta = EntryDelta::new(change.known_before().as_slice(), change.after.as_slice());
+            deltas.insert(*id, delta);
+        }
+        Ok(deltas)
     }
 
     /// Whether a failed change of the roster is on its way again, or was sealed since it ended.
-    ///
-    /// This lists no successors, because each operation of a long batch would have thousands.
     fn is_roster_change_repeated(&self, id: Id, failed: &Change) -> bool {
         let Change::SetRoster(set) = failed else { return false };
         let page = self.page;
@@ -199,6 +181,11 @@ impl ProposalHistory<'_> {
         let page = self.page;
         let register = failed.change.register();
 
+        // Each change in a long batch of members would have thousands.
+        if register == Register::Roster {
+            return Vec::new();
+        }
+
         let open: Vec<_> = match page.proposal(&id) {
             Some(failed) => page.rivals(failed).collect(),
             None => page.proposals_on(&register).collect(),
@@ -223,19 +210,4 @@ impl ProposalHistory<'_> {
         }
         successors
     }
-
-    fn open_delta(&self, id: &Id) -> Option<EntryDelta> {
-        let Change::SetEntry(set) = &self.page.proposal(id)?.operation().change else {
-            return None;
-        };
-        Some(EntryDelta::new(
-            find_records_at_version(self.page, &set.owner, set.parent).as_slice(),
-            &set.sets,
-        ))
-    }
-}
-
-fn ended_delta(versions: &EntryVersionLog, id: &Id) -> Option<EntryDelta> {
-    let change = versions.entry_change(id)?;
-    Some(EntryDelta::new(change.known_before().as_slice(), change.after.as_slice()))
 }

@@ -1,8 +1,8 @@
 //! Selects the setbacks in which another operation has won, for the field `superseded` of `--json`.
 
-use djdns_api::{inbox::SupersededProposal, people::ProposalSetback};
+use djdns_api::{failure::Failure, inbox::SupersededProposal, people::ProposalSetback};
 use djdns_base::{key::PublicKey, time::Timestamp};
-use djdns_governance::{Governance, history::Outcome, statement::Statement};
+use djdns_governance::{Governance, statement::Statement};
 use djdns_node::{Node, limits::SUPERSEDED_TOLD};
 
 use super::{ProposalHistory, SetbackRow};
@@ -17,23 +17,19 @@ pub(in crate::handlers) fn list_superseded(
     page: &Governance,
     author: &PublicKey,
     now: Timestamp,
-) -> Vec<SupersededProposal> {
-    // The search for setbacks may read the whole log.
-    let has_open = page.proposals().any(|open| open.statement().author() == *author);
-    let has_lost = page.closed().any(|(_, ended)| {
-        ended.author == Some(*author) && matches!(ended.outcome, Outcome::Superseded { .. })
-    });
-    if !has_open && !has_lost {
-        return Vec::new();
-    }
+) -> Result<Vec<SupersededProposal>, Failure> {
+    let reported = ReportedHeights::read(node, &page.page().id());
+    let history = ProposalHistory::new(node, page, &reported)?;
 
-    let history = ProposalHistory::new(node, page, &ReportedHeights::read(node, &page.page().id()));
-    let rows = history.list_rows(author).into_iter().filter(|row| {
-        !row.is_settled
-            && matches!(row.setback, ProposalSetback::Outranked | ProposalSetback::Superseded)
-    });
-    let losses = rows.filter_map(|row| history.describe_loss(row, author, now));
-    losses.take(SUPERSEDED_TOLD_MAX).collect()
+    let mut losses = Vec::new();
+    for row in history.list_rows(author)? {
+        let is_loss =
+            matches!(row.setback, ProposalSetback::Outranked | ProposalSetback::Superseded);
+        if is_loss && !row.is_settled && losses.len() < SUPERSEDED_TOLD_MAX {
+            losses.extend(history.describe_loss(row, author, now)?);
+        }
+    }
+    Ok(losses)
 }
 
 impl ProposalHistory<'_> {
@@ -43,30 +39,31 @@ impl ProposalHistory<'_> {
         row: SetbackRow,
         author: &PublicKey,
         now: Timestamp,
-    ) -> Option<SupersededProposal> {
+    ) -> Result<Option<SupersededProposal>, Failure> {
         let page = self.page;
-        let sealed = match page.outcome(&row.id) {
-            None => None,
-            Some(outcome) => {
-                let head = page.known_seals().find(|head| head.height == outcome.height())?;
-                let time = Timestamp(head.time);
-                (time + SUPERSEDED_TOLD >= now).then_some(Some((head.height, time)))?
-            }
-        };
+        let lost = self.records.proposal(&row.id)?.filter(|lost| lost.author() == *author);
+        let (Some(lost), Some(by)) = (lost, row.cause) else { return Ok(None) };
 
-        let lost = self.find_statement(&row.id).filter(|lost| lost.author() == *author)?;
-        let by = row.cause?;
+        let mut sealed = None;
+        if let Some(outcome) = lost.outcome {
+            let seal = self.records.seal(outcome.height())?;
+            let Some(seal) = seal.filter(|seal| seal.time + SUPERSEDED_TOLD >= now) else {
+                return Ok(None);
+            };
+            sealed = Some((seal.height, seal.time));
+        }
+
         let winner = self.find_statement(&by);
-        let subject =
+        let describe =
             |statement: &Statement| Some(describe_subject(page, statement.as_operation()?));
-        Some(SupersededProposal {
+        Ok(describe(&lost.statement).map(|subject| SupersededProposal {
             page: page.page().name().clone(),
             id: row.id,
-            subject: subject(&lost)?,
+            subject,
             by,
             by_author: winner.as_ref().map(Statement::author),
-            by_subject: winner.as_ref().and_then(subject),
+            by_subject: winner.as_ref().and_then(describe),
             sealed,
-        })
+        }))
     }
 }
