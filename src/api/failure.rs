@@ -1,6 +1,7 @@
 //! The error that the control socket carries.
 
 use djdns_base::util::message::{Message, ToMessage, display_message};
+use djdns_history::ReadError;
 use serde::{Deserialize, Serialize};
 
 /// Why a request failed.
@@ -35,6 +36,12 @@ impl From<Failure> for WireFailure {
 impl From<WireFailure> for Failure {
     fn from(WireFailure { kind, message, parts }: WireFailure) -> Failure {
         Failure { kind, message: parts.unwrap_or_else(|| message.into()) }
+    }
+}
+
+impl From<ReadError> for Failure {
+    fn from(error: ReadError) -> Failure {
+        Failure::refused(error.message())
     }
 }
 

@@ -33,6 +33,8 @@ pub struct ProposalCard {
     /// Whether it still takes votes.
     pub is_open: bool,
     pub final_since: Option<Timestamp>,
+    /// Its author's correction, or else the rival that has become final.
+    pub replaced_by: Option<Id>,
     pub not_voted: VoterGroup,
     pub replaced_keys: Vec<ReplacedKey>,
 }

@@ -54,6 +54,7 @@ use djdns_sync::Book;
 use tokio::{
     runtime::Runtime,
     sync::Notify,
+    task::JoinHandle,
     time::{sleep, timeout},
 };
 
@@ -567,7 +568,7 @@ fn reload_config(config: &LiveConfig) -> String {
 }
 
 /// Seals due pages at the beginning of each second, so that all nodes of a page begin together. It skips the seconds
-/// in which nothing is due and nothing has changed.
+/// in which nothing is due and nothing has changed. It also lets the records of changed pages follow their logs.
 ///
 /// It ends, and notifies `dir_replaced`, when the data directory is no longer at its path.
 async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
@@ -580,8 +581,16 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
         djdns_node::submit::held_ballots::release_due(&sealing);
         Some(next)
     };
+    let mut extending: Option<JoinHandle<()>> = None;
     while let Ok(next) = spawn_blocking(seal.clone()).await {
         let Some(next) = next else { return dir_replaced.notify_one() };
+
+        // No seal waits for the records, which take seconds after a large batch.
+        if node.has_changed_records() && extending.as_ref().is_none_or(JoinHandle::is_finished) {
+            let node = node.clone();
+            extending = Some(spawn_blocking(move || node.extend_changed_records()));
+        }
+
         let rest =
             Duration::from_millis(next.0.saturating_mul(1000).saturating_sub(node.milliseconds()));
         // The clock may have been set back meanwhile.

@@ -249,6 +249,15 @@ impl Past {
         }
     }
 
+    /// Whether no outcome was forgotten that is newer than the seal of this height.
+    pub(crate) fn remembers_outcomes_above(&self, height: u64) -> bool {
+        // A batch, and an operation that builds on a late one, can end with the height of an earlier seal.
+        let is_older = |ended: EndedOperation| {
+            ended.tally.is_some() && matches!(ended.outcome, Outcome::Sealed(at) if at <= height)
+        };
+        self.order.len() < CLOSED_KEPT_MAX || self.closed().any(|(_, ended)| is_older(ended))
+    }
+
     /// Ended operations and batches, newest first.
     pub(crate) fn closed(&self) -> impl Iterator<Item = (&Id, EndedOperation)> {
         self.order.iter().rev().filter_map(|id| Some((id, self.ended(id)?)))
@@ -318,9 +327,10 @@ impl Past {
     }
 }
 
-impl EndedOperation {
-    fn write_checkpoint(&self, to: &mut FieldWriter) {
-        let (tag, height, by) = match &self.outcome {
+impl Outcome {
+    /// Writes it into a cache.
+    pub fn write_fields(&self, to: &mut FieldWriter) {
+        let (tag, height, by) = match self {
             Outcome::Sealed(height) => (0, height, None),
             Outcome::Superseded { height, by } => (1, height, Some(by)),
             Outcome::Expired(height) => (2, height, None),
@@ -330,6 +340,24 @@ impl EndedOperation {
         to.write_byte(tag);
         to.write_u64(*height);
         to.write_optional_id(by);
+    }
+
+    /// Reads what [`Outcome::write_fields`] wrote.
+    pub fn read_fields(from: &mut FieldReader) -> Option<Outcome> {
+        Some(match (from.read_byte()?, from.read_u64()?, from.read_optional_id()?) {
+            (0, height, None) => Outcome::Sealed(height),
+            (1, height, Some(by)) => Outcome::Superseded { height, by },
+            (2, height, None) => Outcome::Expired(height),
+            (3, height, None) => Outcome::AuthorGone(height),
+            (4, height, None) => Outcome::Impossible(height),
+            _ => return None,
+        })
+    }
+}
+
+impl EndedOperation {
+    fn write_checkpoint(&self, to: &mut FieldWriter) {
+        self.outcome.write_fields(to);
         to.write_bool(self.author.is_some());
         self.author.iter().for_each(|author| to.write_key(author));
         to.write_bool(self.tally.is_some());
@@ -343,14 +371,7 @@ impl EndedOperation {
     }
 
     fn read_checkpoint(from: &mut FieldReader) -> Option<EndedOperation> {
-        let outcome = match (from.read_byte()?, from.read_u64()?, from.read_optional_id()?) {
-            (0, height, None) => Outcome::Sealed(height),
-            (1, height, Some(by)) => Outcome::Superseded { height, by },
-            (2, height, None) => Outcome::Expired(height),
-            (3, height, None) => Outcome::AuthorGone(height),
-            (4, height, None) => Outcome::Impossible(height),
-            _ => return None,
-        };
+        let outcome = Outcome::read_fields(from)?;
         let author = if from.read_bool()? { Some(from.read_key()?) } else { None };
         if !from.read_bool()? {
             return Some(EndedOperation { outcome, author, tally: None });
@@ -401,5 +422,6 @@ mod tests {
         assert_eq!(past.outcome(&id(1)), Some(Outcome::Sealed(1)));
         assert_eq!(past.closed().next().map(|(id, _)| *id), Some(id(CLOSED_KEPT_MAX)));
         assert_eq!(past.closed().count(), CLOSED_KEPT_MAX);
+        assert!(!past.remembers_outcomes_above(0));
     }
 }

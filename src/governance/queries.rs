@@ -393,6 +393,11 @@ impl Governance {
         tally.is_some_and(|it| it.reject > 0 && it.is_defeated(track, self.page.parameters()))
     }
 
+    /// Whether [`Governance::outcome`] still knows everything that has ended above this height.
+    pub fn remembers_outcomes_above(&self, height: u64) -> bool {
+        self.past.remembers_outcomes_above(height)
+    }
+
     /// Ended operations and batches, newest first, as far as that is remembered.
     pub fn closed(&self) -> impl Iterator<Item = (&Id, history::EndedOperation)> {
         self.past.closed()

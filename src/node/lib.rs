@@ -100,6 +100,7 @@ mod partial_state;
 pub mod petitions;
 pub mod predecessors;
 pub mod publish;
+pub mod records;
 pub mod recovery;
 mod remote;
 mod remove_page;

@@ -82,6 +82,9 @@ pub const CHECKPOINT_RECORDS_MIN: usize = 1000;
 pub(crate) const CHECKPOINT_LEAVES_PER_RECORD: usize = 32;
 /// A seal counts as one record more for so many members (choice: each seal is checked against all seats, in about 3 µs a seat).
 pub(crate) const CHECKPOINT_MEMBERS_PER_RECORD: usize = 32;
+/// The bytes by which a log grows before the daemon extends its records (choice: about 40 changes, which a query folds in a
+/// millisecond or two).
+pub(crate) const RECORDS_BACKLOG_BYTES: u64 = 32 * 1024;
 /// Bytes of a checkpoint, which is built in memory (choice: some two million names).
 pub(crate) const CHECKPOINT_BYTES_MAX: u64 = 256 * MIB as u64;
 /// Bytes by which a log has to grow before that is tried (choice: about [`CHECKPOINT_RECORDS_MIN`] records).

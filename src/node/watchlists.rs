@@ -19,6 +19,11 @@ impl Watchlist {
         }
     }
 
+    /// Whether the next pass has anything to do.
+    pub(crate) fn has_pending_pages(&self) -> bool {
+        lock(&self.0).as_ref().is_none_or(|pages| !pages.is_empty())
+    }
+
     /// Begins a pass. The first has all pages, and later passes have the pages that were added since, which may be gone.
     /// The task adds each page again that it has to see even without a change.
     pub(crate) fn take_pending_pages(&self, state: &NodeState) -> BTreeSet<Id> {
@@ -33,6 +38,7 @@ pub(super) struct Watchlists {
     pub own_nodes: Watchlist,
     pub petitions: Watchlist,
     pub proofs: Watchlist,
+    pub records: Watchlist,
     pub subpages: Watchlist,
     pub successors: Watchlist,
 }
@@ -40,7 +46,9 @@ pub(super) struct Watchlists {
 impl Watchlists {
     /// Notes that a page was added, changed or removed, or that the user's choice of it has changed.
     pub(crate) fn add(&self, page: Id) {
-        let Watchlists { own_nodes, petitions, proofs, subpages, successors } = self;
-        [own_nodes, petitions, proofs, subpages, successors].iter().for_each(|list| list.add(page));
+        let Watchlists { own_nodes, petitions, proofs, records, subpages, successors } = self;
+        for list in [own_nodes, petitions, proofs, records, subpages, successors] {
+            list.add(page);
+        }
     }
 }

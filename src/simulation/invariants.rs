@@ -9,6 +9,7 @@ use djdns_node::{
     Node,
     log::replay::Check,
     publish::{built, with_page},
+    records::compare_with_replay,
     verify::verify_page,
 };
 use djdns_page::{limits::OPEN_OPERATIONS_MAX, name::Owner};
@@ -35,6 +36,9 @@ pub(crate) fn check_page_invariants(
     invariant_one_seal_at_each_height(member, &page, seals)?;
     invariant_power_adds_up(&page)?;
     invariant_bounds(&node, &page)?;
+
+    // The records then grow step by step, for `invariant_records_match_a_replay`. The disk may just have failed.
+    let _ = node.records(id);
     invariant_answers_are_the_state(&node, &page)
 }
 
@@ -149,12 +153,25 @@ pub(crate) fn invariant_what_is_served_was_signed(member: &SimulatedNode) -> Res
     })
 }
 
+/// The records that a node keeps of each page are what a replay of the whole log gives.
+///
+/// # Errors
+/// The node and the first difference.
+pub(crate) fn invariant_records_match_a_replay(name: &str, node: &Node) -> Result<(), String> {
+    for page in node.pages() {
+        compare_with_replay(node, &page.page().id())
+            .map_err(|error| format!("{name}: {error:#}"))?;
+    }
+    Ok(())
+}
+
 /// A node has the same pages after a restart, each in the same state.
 ///
 /// # Errors
 /// The node whose state differs.
 pub(crate) fn invariant_a_restart_changes_nothing(member: &SimulatedNode) -> Result<(), String> {
     let restarted = member.open_from_disk_copy()?;
+    invariant_records_match_a_replay(&member.name, &restarted)?;
     let states = |node: &Node| -> Vec<_> {
         node.pages().iter().map(|page| (page.page().head(), page.contents())).collect()
     };

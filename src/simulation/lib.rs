@@ -496,6 +496,16 @@ impl<'s> ScenarioWorld<'s> {
         nodes.map(invariants::count_state_transfers).sum()
     }
 
+    /// Compares the records of each running node with its logs.
+    fn check_records(&self) -> Result<(), String> {
+        for member in &self.members {
+            if let Some(node) = &member.node {
+                invariants::invariant_records_match_a_replay(&member.name, node)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Checks what has to hold at the end.
     fn check_final_state(&mut self) -> Result<(), String> {
         let honest: Vec<&SimulatedNode> =
@@ -509,6 +519,7 @@ impl<'s> ScenarioWorld<'s> {
             invariant_what_is_served_was_signed(member)?;
             invariant_a_restart_changes_nothing(member)?;
         }
+        self.check_records()?;
         self.changes = self.count_sealed_changes();
         let groups: BTreeSet<usize> = self.connectivity.group.iter().copied().collect();
         for group in groups {

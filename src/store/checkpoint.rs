@@ -7,12 +7,12 @@ use bytes::Bytes;
 use djdns_base::{id::Id, util::mutex::lock};
 
 use super::{
-    Mark, Record, Store,
+    Cursor, Mark, Record, Store,
     atomic_file::{Magic, remove_if_exists},
     disk::Access,
     image, read_records,
     report::{FaultKind, StoreError},
-    scan::SEQUENTIAL_READ_BYTES,
+    scan::{POINT_READ_BYTES, SEQUENTIAL_READ_BYTES},
     verified::VerifiedPrefix,
 };
 use crate::limits::{IMAGE_WRITE_BYTES, LOG_VERIFY_MARK_INTERVAL_BYTES};
@@ -59,6 +59,19 @@ impl Store {
         remove_if_exists(&*self.disk, &image::temp_path(&dir, CHECKPOINT_FILE))
     }
 
+    /// Whether the present log of a page has passed through this state.
+    ///
+    /// # Errors
+    /// As for [`Store::read`].
+    pub fn has_mark(&self, page: &Id, mark: &Mark) -> Result<bool, StoreError> {
+        let mut scan = self.open_scan(page, POINT_READ_BYTES)?;
+        if mark.offset() > scan.length() {
+            return Ok(false);
+        }
+        scan.seek(mark.offset())?;
+        Ok(scan.position().digest == mark.0.digest)
+    }
+
     /// [`Store::read`] from the start or after a checkpoint. Returns the position for the next checkpoint.
     ///
     /// From the start, frames that were [verified](super::verified) before are checked by their CRC.
@@ -71,7 +84,28 @@ impl Store {
         after: Option<&Mark>,
         visit: &mut dyn FnMut(Record),
     ) -> Result<Mark, StoreError> {
-        let mut scan = self.open_scan(page, SEQUENTIAL_READ_BYTES)?;
+        self.read_changes(page, after, u64::MAX, &mut |_, record| visit(record))
+    }
+
+    /// [`Store::read_after`] up to the offset `end`, which also gives the position of each record's change.
+    ///
+    /// # Errors
+    /// As for [`Store::read_after`], also if `end` is inside a change.
+    pub fn read_changes(
+        &self,
+        page: &Id,
+        after: Option<&Mark>,
+        end: u64,
+        visit: &mut dyn FnMut(Cursor, Record),
+    ) -> Result<Mark, StoreError> {
+        // The first read is at the file's header, so a large one would be in vain if little follows the mark.
+        let rest = end.saturating_sub(after.map_or(0, |mark| mark.offset()));
+        let chunk = rest.clamp(POINT_READ_BYTES as u64, SEQUENTIAL_READ_BYTES as u64);
+        let mut scan = self.open_scan(page, chunk as usize)?;
+        if end < scan.length() {
+            scan.set_end(end)?;
+        }
+
         if let Some(Mark(after)) = after {
             scan.seek(after.offset)?;
             if scan.position().digest != after.digest {
@@ -80,7 +114,7 @@ impl Store {
         } else if scan.length() >= LOG_VERIFY_MARK_INTERVAL_BYTES {
             scan.trust_verified_prefix(&VerifiedPrefix::read(&*self.disk, &self.page_dir(page)));
         }
-        read_records(&mut scan, |_, record| visit(record))?;
+        read_records(&mut scan, |offset, record| visit(Cursor::at(offset), record))?;
 
         // A scan learns the sequence number only from a frame.
         let end = scan.position();

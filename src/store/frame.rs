@@ -40,6 +40,30 @@ pub(crate) struct LogPosition {
     pub digest: [u8; 32],
 }
 
+/// The size of an encoded position.
+pub(crate) const POSITION_BYTES: usize = 8 + 8 + DIGEST_BYTES;
+
+impl LogPosition {
+    /// Its form in the index.
+    pub(crate) fn encode(&self) -> [u8; POSITION_BYTES] {
+        let mut bytes = [0; POSITION_BYTES];
+        bytes[..8].copy_from_slice(&self.offset.to_be_bytes());
+        bytes[8..16].copy_from_slice(&self.sequence.to_be_bytes());
+        bytes[16..].copy_from_slice(&self.digest);
+        bytes
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<LogPosition> {
+        let (offset, rest) = bytes.split_first_chunk()?;
+        let (sequence, digest) = rest.split_first_chunk()?;
+        Some(LogPosition {
+            offset: u64::from_be_bytes(*offset),
+            sequence: u64::from_be_bytes(*sequence),
+            digest: digest.try_into().ok()?,
+        })
+    }
+}
+
 /// The content of the file header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FileHead {

@@ -37,6 +37,21 @@ const HEAD_BYTES: usize = MAGIC.len() + 32 + 8 + 8 + DIGEST_BYTES;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mark(pub(super) LogPosition);
 
+impl Mark {
+    /// The bytes of the log in that state.
+    pub fn offset(self) -> u64 {
+        self.0.offset
+    }
+
+    pub fn to_bytes(self) -> Vec<u8> {
+        self.0.encode().to_vec()
+    }
+
+    pub fn from_bytes(bytes: &[u8]) -> Option<Mark> {
+        LogPosition::decode(bytes).map(Mark)
+    }
+}
+
 impl Store {
     /// The current state of a page's log.
     ///

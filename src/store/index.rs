@@ -16,7 +16,7 @@ use std::{
 
 use djdns_base::{id::Id, util::mutex::lock};
 use in_memory::MemoryIndex;
-use on_disk::SledIndex;
+pub(crate) use on_disk::{SledIndex, derived::DerivedRow};
 
 use super::{frame::LogPosition, log::RecordLocation, report::LogFault};
 
@@ -79,6 +79,25 @@ impl RecordIndex {
         lock(&self.short).insert(*page);
     }
 
+    /// The database, unless the records of this page are indexed in memory.
+    pub(crate) fn database_for(&self, page: &Id) -> Option<&SledIndex> {
+        self.disk.as_ref().filter(|_| !self.is_memory_only(page))
+    }
+
+    /// Removes the derived rows of the pages that an earlier version has removed or shortened.
+    pub(crate) fn remove_stray_rows(
+        &self,
+        is_stored: &dyn Fn(&Id) -> bool,
+    ) -> Result<(), IndexFault> {
+        let Some(disk) = &self.disk else { return Ok(()) };
+        for page in disk.pages_with_derived_rows()? {
+            if !is_stored(&page) || self.is_memory_only(&page) {
+                disk.remove_derived(&page)?;
+            }
+        }
+        Ok(())
+    }
+
     /// Deletes the index, if there is one.
     ///
     /// # Errors
@@ -138,7 +157,7 @@ impl RecordIndex {
         Ok(ids)
     }
 
-    /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
+    /// Removes a page with its derived rows. This scans the whole index, which is acceptable because removals are rare.
     pub(crate) fn remove_page(&self, page: &Id) -> Result<(), IndexFault> {
         self.memory.remove_page(page);
         let was_short = lock(&self.short).remove(page);

@@ -5,7 +5,7 @@
 //! ```text
 //! lock                  locks the data directory and names the process that has it open
 //! pages/<page id>/log   write-ahead log of the page: checksummed, synced before a change is acknowledged
-//! index/                offsets of named records; rebuilt from the logs if it does not match them
+//! index/                offsets of named records, and derived rows; rebuilt from the logs if it does not match them
 //! ```
 //! `store/files/table.rs` declares all other files.
 //!
@@ -23,6 +23,7 @@ pub mod backup;
 mod backward;
 mod checkpoint;
 pub mod content;
+mod derived;
 pub mod disk;
 mod extents;
 pub mod fake;
@@ -56,6 +57,8 @@ use std::{
     },
 };
 
+pub use derived::DerivedRows;
+use derived::DerivedState;
 use disk::{Access, Disk};
 use djdns_base::{id::Id, limits::RECORD_OVERHEAD_BYTES, util::mutex::lock};
 use djdns_os::lock_file::LockFile;
@@ -172,6 +175,7 @@ enum PageLogState {
         log: Mutex<WriteAheadLog>,
         /// Acknowledged bytes of the log. Readers stop there.
         acknowledged: AtomicU64,
+        derived: Arc<DerivedState>,
     },
     Damaged(LogFault),
 }
@@ -491,7 +495,11 @@ impl Store {
         let old = pages.join(format!("{OLD_PREFIX}{page}"));
         atomic_file::remove_if_exists(&*self.disk, &old)?;
         self.disk.rename(&path, &old).map_err(io_error_context("rename", &path))?;
+
+        // A caller that has just seen the page must not add derived rows after they are removed.
+        let no_reader = owner.swapping.write().unwrap_or_else(PoisonError::into_inner);
         owner.remove(page);
+        drop(no_reader);
         owner.with_index(|index| index.remove_page(page));
         self.disk.sync_dir(&pages).map_err(io_error_context("sync", &pages))?;
         atomic_file::ignore_busy_error(
@@ -690,13 +698,13 @@ impl WriterState {
 impl PageLogState {
     fn from_intact_log(log: WriteAheadLog) -> PageLogState {
         let acknowledged = AtomicU64::new(log.end().offset);
-        PageLogState::Sound { log: Mutex::new(log), acknowledged }
+        PageLogState::Sound { log: Mutex::new(log), acknowledged, derived: Arc::default() }
     }
 
     /// The log and its acknowledged bytes, if the page is usable.
     fn require_usable(&self) -> Result<(&Mutex<WriteAheadLog>, &AtomicU64), StoreError> {
         match self {
-            PageLogState::Sound { log, acknowledged } => Ok((log, acknowledged)),
+            PageLogState::Sound { log, acknowledged, .. } => Ok((log, acknowledged)),
             PageLogState::Damaged(fault) => Err(fault.clone().into()),
             PageLogState::Later(_) => Err(StoreError::NotRead),
         }

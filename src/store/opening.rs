@@ -236,6 +236,7 @@ impl StoreOpener<'_> {
             index.remove_page(page)?;
             self.notices.push(Notice::PageGone(*page));
         }
+        index.remove_stray_rows(&|page| found.contains_key(page))?;
         for (id, page) in found {
             let Some(end) = page.lock_log().ok().map(|log| log.end()) else {
                 continue;

@@ -32,6 +32,7 @@ pub enum StoreError {
     Poisoned { path: PathBuf },
     NoSuchPage(Id),
     NotRead,
+    RowsGone,
     ImageTooLarge,
     LittleSpace,
     PageExists(Id),
@@ -78,6 +79,9 @@ impl StoreError {
             ),
             NoSuchPage(page) => message!("page {page} is not stored here"),
             NotRead => message!("the log of this page is still being read").step("Try again").joined(". "),
+            RowsGone => {
+                message!("the page's log or the index was replaced while it was read").step("Try again").joined(". ")
+            }
             ImageTooLarge => message!("the page's startup cache is larger than {IMAGE_BYTES_MAX} bytes"),
             LittleSpace => {
                 message!("the disk has less than {IMAGE_SPARES} free bytes, which are reserved for changes")

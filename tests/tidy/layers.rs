@@ -219,7 +219,7 @@ mod tests {
     /// Fails if a new dependency would exempt one of these crates from the rules of purity.
     #[test]
     fn the_lower_crates_keep_their_access() {
-        for name in ["base", "page", "governance", "beacon", "sync", "content"] {
+        for name in ["base", "page", "governance", "history", "beacon", "sync", "content"] {
             assert_eq!(Access::of(name), Access::Pure, "{name}");
         }
         for name in ["os", "store", "network", "discovery", "dns", "http", "api"] {

@@ -28,6 +28,8 @@ pub(crate) struct SingleListing<'a> {
     /// The keys of the first members without a vote, and the number of the rest.
     not_voted: Vec<PublicKey>,
     not_voted_more: usize,
+    /// The correction for which its author has withdrawn it, or else the conflicting proposal that has become final.
+    replaced_by: Option<Id>,
     #[serde(flatten)]
     listing: ProposalsJson<'a>,
 }
@@ -71,6 +73,7 @@ fn print_json(
         state: card.state.map(ProposalState::as_str),
         not_voted: card.not_voted.named.into_iter().map(|voter| voter.key).collect(),
         not_voted_more: card.not_voted.more,
+        replaced_by: card.replaced_by,
         listing: ProposalsJson { page, batches, operations, more },
     })
 }
@@ -81,7 +84,7 @@ fn render(
     card: ProposalCard,
     report: Option<ProposalList>,
 ) -> Result<String> {
-    let ProposalCard { change, state, is_open, final_since, not_voted, replaced_keys } = card;
+    let ProposalCard { change, state, is_open, final_since, not_voted, replaced_keys, .. } = card;
     let review = ChangeReview::of(change);
     let known = context.load_key_names().with_replaced_keys(&replaced_keys);
     let cards = TerminalCardRenderer::new(&known, context.style);

@@ -142,6 +142,12 @@ impl Home {
         said
     }
 
+    /// Compares the records of a page with its log. They exist from then on, and have to follow the log.
+    #[track_caller]
+    fn check_records(&self, id: &Id) {
+        djdns_node::records::compare_with_replay(&self.node, id).unwrap();
+    }
+
     /// The newest seal, with everything that it lists.
     fn sealed(&self, id: &Id) -> FetchedSeal {
         let seal = self.page(id).page().seal();

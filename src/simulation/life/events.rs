@@ -31,6 +31,7 @@ impl ClubSimulation<'_> {
                 1 => self.meet_with_late_votes()?,
                 _ => self.run_meeting(meeting == 0)?,
             }
+            self.world.check_records()?;
             if self.happens_with_percent(45) {
                 self.inject_random_fault()?;
             }

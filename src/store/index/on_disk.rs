@@ -9,6 +9,8 @@
 //! sled's own flushing thread is off, because it syncs the file at each turn, also without a write. It would compact the file
 //! too, but so do the writes: whenever sled rewrites a node of the tree, it moves another node out of a sparse segment.
 
+pub(super) mod derived;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
@@ -22,7 +24,10 @@ use djdns_base::id::Id;
 use djdns_os::{file_system, permissions, runtime::panic_message, scheduling::TimerSlack};
 
 use super::{IndexAge, IndexFault, flusher::Flusher};
-use crate::{frame::LogPosition, log::RecordLocation};
+use crate::{
+    frame::{LogPosition, POSITION_BYTES},
+    log::RecordLocation,
+};
 
 /// An open database.
 pub(crate) struct SledIndex {
@@ -34,6 +39,8 @@ pub(crate) struct SledIndex {
     spots: sled::Tree,
     /// `page id` -> the position up to which its log is indexed, and [`SHORTENED_MARK`] if it has no rows in `spots`.
     places: sled::Tree,
+    /// `page id | key` -> the value of a derived row.
+    derived: sled::Tree,
     /// Calls of [`SledIndex::add`] so far.
     additions: AtomicU64,
 }
@@ -43,8 +50,6 @@ const FORMAT_VERSION: &[u8] = b"djdns index 1";
 const FORMAT_KEY: &[u8] = b"format";
 /// Follows the position of a shortened log.
 const SHORTENED_MARK: &[u8] = b"s";
-/// The size of an encoded position.
-const POSITION_BYTES: usize = 48;
 /// sled's page cache in bytes, of which it takes several times as much memory. Keys are hashes, so additions fill any cache
 /// and rarely hit it. The system caches the file anyway.
 const CACHE_BYTES: u64 = 2 * 1024 * 1024;
@@ -112,6 +117,7 @@ impl SledIndex {
             let slack = TimerSlack::set(TIMER_SLACK);
             let spots = db.open_tree("spots")?;
             let places = db.open_tree("places")?;
+            let derived = db.open_tree("derived")?;
             let age = match db.get(FORMAT_KEY)? {
                 Some(format) if format == FORMAT_VERSION => IndexAge::Old,
                 Some(_) => return Err(unsupported_error("it has another format")),
@@ -129,7 +135,7 @@ impl SledIndex {
             if age == IndexAge::New {
                 flusher.schedule_flush();
             }
-            Ok((SledIndex { flusher, db, spots, places, additions }, age))
+            Ok((SledIndex { flusher, db, spots, places, derived, additions }, age))
         })
     }
 
@@ -152,7 +158,7 @@ impl SledIndex {
             let rows = self.places.iter().map(|row| {
                 let (page, place) = row?;
                 decode_page_key(&page)
-                    .zip(place.get(..POSITION_BYTES).and_then(decode_position))
+                    .zip(place.get(..POSITION_BYTES).and_then(LogPosition::decode))
                     .ok_or_else(|| unsupported_error("an index entry has an invalid log position"))
             });
             rows.collect()
@@ -181,7 +187,7 @@ impl SledIndex {
     ) -> Result<(), IndexFault> {
         self.write_and_schedule_flush(&|| match end {
             Some(end) => {
-                let place = [&encode_position(end)[..], SHORTENED_MARK].concat();
+                let place = [&end.encode()[..], SHORTENED_MARK].concat();
                 self.places.insert(page.as_bytes(), place).map(drop)
             }
             None => self.places.remove(page.as_bytes()).map(drop),
@@ -200,7 +206,7 @@ impl SledIndex {
                 self.spots.insert(location_key(id, page), &encode_location(spot)[..])?;
             }
             // Written last: after a crash in between, the same records are added again.
-            let place = encode_position(end);
+            let place = end.encode();
             if self.additions.fetch_add(1, Ordering::Relaxed) < IMMEDIATE_WRITES_MAX {
                 // sled writes a batch, and everything before it, to its file immediately.
                 let mut batch = sled::Batch::default();
@@ -249,6 +255,7 @@ impl SledIndex {
 
     /// Removes a page. This scans the whole index, which is acceptable because removals are rare.
     pub(crate) fn remove_page(&self, page: &Id) -> Result<(), IndexFault> {
+        self.remove_derived(page)?;
         self.write_and_schedule_flush(&|| {
             // Removed first: after a crash in between, the page is indexed again from its start.
             self.places.remove(page.as_bytes())?;
@@ -312,25 +319,6 @@ fn decode_location(bytes: &[u8]) -> Option<RecordLocation> {
     Some(RecordLocation { offset: u64::from_be_bytes(*offset), position })
 }
 
-fn encode_position(place: &LogPosition) -> [u8; POSITION_BYTES] {
-    let mut bytes = [0; POSITION_BYTES];
-    bytes[..8].copy_from_slice(&place.offset.to_be_bytes());
-    bytes[8..16].copy_from_slice(&place.sequence.to_be_bytes());
-    bytes[16..].copy_from_slice(&place.digest);
-    bytes
-}
-
-fn decode_position(bytes: &[u8]) -> Option<LogPosition> {
-    let (offset, rest) = bytes.split_first_chunk()?;
-    let (sequence, digest) = rest.split_first_chunk()?;
-    let digest = digest.try_into().ok()?;
-    Some(LogPosition {
-        offset: u64::from_be_bytes(*offset),
-        sequence: u64::from_be_bytes(*sequence),
-        digest,
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -345,7 +333,7 @@ mod tests {
         index.set_shortened_log_position(&short, Some(&end)).unwrap();
         // Up to 0.9 such a log had its position in another tree. It has none now, so it is indexed from its start.
         let old_tree = index.db.open_tree("short places").unwrap();
-        old_tree.insert(earlier.as_bytes(), &encode_position(&end)[..]).unwrap();
+        old_tree.insert(earlier.as_bytes(), &end.encode()[..]).unwrap();
         index.db.flush().unwrap();
         drop((old_tree, index));
 

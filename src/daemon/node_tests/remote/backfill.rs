@@ -57,12 +57,14 @@ fn with_two_holes() -> (Home, Home, Id) {
 
     seal_names(&sealer, &id, 1);
     member.node.follow(&id, &sealer.node.key(), vec![sealer.sealed(&id)]).unwrap();
+    member.check_records(&id);
 
     seal_names(&sealer, &id, 4);
     import(&member, &sealer, &id, false).unwrap();
     member.pass(&id, 50, &[1]);
 
     assert_eq!(holes(&member, &id), [1..=4, 6..=9]);
+    member.check_records(&id);
     (sealer, member, id)
 }
 
@@ -80,6 +82,7 @@ fn check_whole(member: &Home, id: &Id) {
         let verified = verify_page(&home.node, &home.page(id), true, &mut |_, _, _| {}).unwrap();
         assert_eq!((holes(home, id), verified.seals), (vec![], 9));
         assert_eq!(home.page(id).open_statements().len(), 2);
+        home.check_records(id);
     }
 }
 

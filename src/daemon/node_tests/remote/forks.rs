@@ -176,6 +176,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
         let height = 2 + u64::from(seals);
         for (n, member) in network.members[..4].iter().enumerate() {
             let on_ours = seals_of(&member.home, &id)[2].seal.id() == ours;
+            member.home.check_records(&id);
             let chosen = decide(&member.home, &id, &ours).unwrap();
             assert_eq!((chosen.gone > 0, chosen.page.forked), (!on_ours, None), "{n}");
             assert_eq!(chosen.at.seal, ours);
@@ -193,6 +194,7 @@ fn a_decision_holds_while_others_keep_the_evidence() {
                 let verified =
                     verify_page(&member.node, &member.page(&id), true, &mut |_, _, _| {});
                 assert_eq!(verified.unwrap().height, height + 1);
+                member.check_records(&id);
                 let report = Api::offline(&member.node).page_details(&member.page(&id), 0);
                 assert_eq!(report.decided.len(), 1, "{:?}", report.decided);
             }

@@ -30,6 +30,7 @@ fn a_shortened_log_leads_to_the_same_page() {
     a.pass(&id, 52, &[1]);
     let expect = picture(&a, &id);
     let before = a.node.store.bytes(&id).unwrap();
+    a.check_records(&id);
     a.node.shorten_log(cut).unwrap();
     assert!(a.node.store.bytes(&id).unwrap() < before * 2 / 3);
     for home in [&a, &a.again()] {
@@ -38,6 +39,7 @@ fn a_shortened_log_leads_to_the_same_page() {
         assert_eq!((verified.held_from, verified.seals), (13, 1));
         assert_eq!(Replica::window(&*home.node, &id).unwrap().seals.len(), 14);
         assert!(!home.sealed(&id).statements.is_empty());
+        home.check_records(&id);
     }
 }
 

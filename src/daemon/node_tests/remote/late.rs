@@ -17,12 +17,18 @@ fn a_late_parent_ends_its_children() {
         a.pass(&id, 7, &[1, 2, 3]);
         for at in order {
             a.node.admit(&id, &b.node.key(), bytes(&chain[at..=at]));
+            a.check_records(&id);
             if order[0] == 2 && at == 2 {
                 assert_eq!(Replica::missing_statements(&*a.node, &id), [chain[1].id()]);
             }
         }
         for home in [&a, &a.again()] {
             assert_eq!(home.page(&id).proposals().count(), 0, "{order:?}");
+            let records = home.node.records(&id).unwrap();
+            assert!(
+                records.proposals().all(|record| record.unwrap().outcome.is_some()),
+                "{order:?}"
+            );
             assert_eq!(home.node.stored(&id, &chain[0].id()).as_deref(), Some(chain[0].bytes()));
         }
     }

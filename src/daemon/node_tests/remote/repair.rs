@@ -30,6 +30,7 @@ fn check_sound(home: &Home, id: &Id) {
         let verified = verify_page(&home.node, &home.page(id), true, &mut |_, _, _| {});
         verified.map_err(|failure| failure.to_string()).unwrap();
         assert_eq!(home.node.statements_missing_for_repair(id), []);
+        home.check_records(id);
     }
 }
 
@@ -108,6 +109,7 @@ fn a_missing_statement_is_fetched_from_a_peer() {
         assert_eq!(view.trouble(&id), Some(Trouble::Damaged));
         assert!(view.page(&id).is_some_and(|page| !page.meta().fresh && page.meta().serial == 2));
         assert!(a.node.repair_refusal(&id).unwrap().to_string().contains("up to height 5"));
+        a.check_records(&id);
         let refused = a.node.submit(&[presence(&id, 5, BEGIN, a)]).unwrap_err();
         assert!(refused.to_string().contains("is being repaired"), "{refused}");
         a.clock.fetch_add(7 * 3600, Ordering::Relaxed);
