@@ -66,7 +66,7 @@ files! {
     "last-good.toml" Cache Own, Never, "the last configuration with which the service ran";
     "restored" Cache Own, Never, "a mark of a restore";
     BLOCK_LISTS = "blocklists/*" Cache Own, Never, "the compiled blocklists";
-    "index/**" Cache Own, Never, "the position of each record in the logs";
+    "index/**" Cache Own, Never, "the position of each record in the logs, and what has happened to each proposal";
     "light/*" Cache Own, Never, "light copies: the seal, the seats of a large page, whether it is over its size limit, and the buckets, which show roughly which names were queried";
     "pages/*/image" Cache Own, Never, "a prebuilt copy of a large page";
     "pages/*/checkpoint" Cache Own, Never, "the result of replaying a long log";
