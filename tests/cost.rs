@@ -22,7 +22,7 @@ use djdns_api::{
             ReadExcerpt, ReadHistory,
         },
     },
-    excerpt::{ExcerptQuery, ExcerptSubject, HistoryQuery},
+    excerpt::{ExcerptQuery, ExcerptSubject, HistoryCursor, HistoryQuery},
     history::HistoryRow,
 };
 use djdns_base::{id::Id, time::Moment};
@@ -80,7 +80,8 @@ fn people(grown: &Grown) -> Value {
     json!(call(grown, ReadExcerpt { query }).people)
 }
 
-fn history(query: HistoryQuery) -> ReadHistory {
+fn history(from: Option<HistoryCursor>, count: usize, diff: bool) -> ReadHistory {
+    let query = HistoryQuery { from, count, diff, ..HistoryQuery::default() };
     ReadHistory { page: "bench".to_owned(), query }
 }
 
@@ -196,29 +197,38 @@ fn recent_changes_are_read_without_the_whole_log() {
             change[0].id()
         });
         let newest = |diff: bool| {
-            let rows = call(&grown, history(HistoryQuery { from: None, count: 30, diff })).rows;
+            let rows = call(&grown, history(None, 30, diff)).rows;
             assert_eq!((rows[2].id, rows[2].diff.len()), (last, if diff { 2 } else { 0 }));
         };
         let (page, prefix) = ("bench".to_owned(), undone.to_string()[..12].to_owned());
         let shown = FindProposal { page: page.clone(), prefix: prefix.clone() };
+        // Without a daemon, the first reader folds the log.
+        newest(false);
+        let audit = |times| ReadAuditLog { page: "bench".to_owned(), first: 1, times };
+        let newest_time = call(&grown, history(None, 1, false)).rows[0].seconds();
         [
+            cost(&grown, || assert!(!call(&grown, audit(newest_time..u64::MAX)).0.is_empty())),
             cost(&grown, || newest(false)),
             cost(&grown, || newest(true)),
             cost(&grown, || drop(call(&grown, shown))),
             cost(&grown, || drop(call(&grown, ReadEffect { page, prefix, after: 0 }))),
         ]
     };
-    let (small, large) = (costs(300), costs(1200));
-    for (n, what) in ["history", "history --diff", "proposal", "revert"].iter().enumerate() {
+    // Both logs end equally far behind a waypoint, of which there is one every 128 rows.
+    let (small, large) = (costs(300), costs(300 + 7 * 128));
+    for (n, what) in
+        ["audit --from", "history", "history --diff", "proposal", "revert"].iter().enumerate()
+    {
         assert_same(what, small[n], large[n]);
     }
 }
 
-/// All rows, newest first, in one part. They are the rows of the audit log, which reads the log from its start.
+/// All rows, newest first, in one part. They are the rows of the audit log.
 fn whole_history(grown: &Grown, diff: bool) -> Vec<HistoryRow> {
-    let whole = call(grown, history(HistoryQuery { from: None, count: usize::MAX, diff }));
-    let (audited, has_more) = call(grown, ReadAuditLog { page: "bench".to_owned(), after: 0 });
-    assert!(whole.next.is_none() && !has_more);
+    let whole = call(grown, history(None, usize::MAX, diff));
+    let (audited, rest) =
+        call(grown, ReadAuditLog { page: "bench".to_owned(), first: 1, times: 0..u64::MAX });
+    assert!(whole.next.is_none() && rest.is_none());
 
     assert_eq!(whole.rows.len(), audited.len());
     for (row, audited) in whole.rows.iter().rev().zip(&audited) {
@@ -235,7 +245,7 @@ fn check_parts(grown: &Grown, meanwhile: &dyn Fn(u32)) {
     for (count, diff) in [(1, false), (7, true), (50, false), (100_000, true)] {
         let (whole, mut rows, mut from) = (whole_history(grown, diff), Vec::new(), None);
         for n in 0.. {
-            let part = call(grown, history(HistoryQuery { from, count, diff }));
+            let part = call(grown, history(from, count, diff));
             rows.extend(part.rows);
             from = part.next;
             if from.is_none() {

@@ -251,8 +251,6 @@ pub enum ChangeContent {
     },
     /// A presence, and the author's previous presence.
     Presence { before: Option<Box<Presence>>, after: Box<Presence> },
-    /// A presence whose predecessor is older than the part of the log that was read.
-    PresenceUpdate,
 }
 
 /// One or many operations. Each operation is listed, counted, or part of the music.

@@ -1,6 +1,6 @@
 //! A bounded look at a page: as much of it as people read at once, however large the page is.
 
-use std::net::IpAddr;
+use std::{net::IpAddr, ops::Range};
 
 use djdns_base::key::PublicKey;
 use djdns_page::{entry::Rdata, name::Owner, record::RecordType};
@@ -54,8 +54,9 @@ pub enum ExcerptSubject {
 }
 
 /// Which events of a page to show.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct HistoryQuery {
+    pub filter: HistoryFilter,
     /// Where the previous part ended. `None` begins with the newest event.
     pub from: Option<HistoryCursor>,
     /// The largest number of events.
@@ -64,14 +65,25 @@ pub struct HistoryQuery {
     pub diff: bool,
 }
 
+/// The events that a [`HistoryQuery`] is about.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub enum HistoryFilter {
+    #[default]
+    All,
+    /// The operations on this name and on the names below it, and the seals that have made them final.
+    Name(Owner),
+    /// The events that were stored within these seconds since 1970.
+    During(Range<u64>),
+    Forks,
+}
+
 /// A position in the history of a page. New events do not move it.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct HistoryCursor {
     /// The log that the position is in.
     pub log: u64,
-    /// An offset in the log, and the number of events before it that were sent already.
-    pub end: u64,
-    pub sent: usize,
+    /// The remaining events have lower numbers than this.
+    pub before: u64,
 }
 
 /// A part of a page.

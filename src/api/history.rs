@@ -23,6 +23,8 @@ pub struct HistoryRows {
 /// A record in the log of a page.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct HistoryRow {
+    /// Orders the rows. It is the row's number in the audit log, except in the history of a name.
+    pub number: u64,
     /// When this node stored it. `None` in the log of an older version.
     pub time: Option<Timestamp>,
     /// Why it was stored: `founded`, `submitted`, `sealed`, … Only for the audit log.
@@ -32,11 +34,22 @@ pub struct HistoryRow {
     pub id: Id,
     /// The key that signed it. `None` for a seal.
     pub author: Option<PublicKey>,
+    /// The request that an operation carries out, as its author has cited it.
+    pub request: Option<GrantedRequest>,
     pub contents: HistoryRowContents,
     /// Set for seals and forks.
     pub seal: Option<Box<SealEffect>>,
     /// The records that an operation removes and adds, if they were requested.
     pub diff: Vec<DiffLine>,
+}
+
+/// A request, and the person who has sent it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct GrantedRequest {
+    /// The id of the request.
+    pub id: Id,
+    /// The key that asked for the change.
+    pub requester: PublicKey,
 }
 
 /// The contents of a row, as far as one line shows them.
@@ -102,6 +115,11 @@ pub struct SealSignatures {
 }
 
 impl HistoryRow {
+    /// Its time in seconds since 1970. A row without a time counts as 0.
+    pub fn seconds(&self) -> u64 {
+        self.time.map_or(0, |time| time.0)
+    }
+
     /// The ids that have a sentence: of an operation or a batch, or of the first `most` statements that a seal applied.
     pub fn described(&self, most: usize) -> impl Iterator<Item = Id> {
         let own = matches!(self.kind, RowKind::Operation | RowKind::Batch).then_some(self.id);

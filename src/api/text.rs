@@ -13,7 +13,7 @@ pub mod error;
 pub mod features;
 pub mod founding;
 pub mod grants;
-mod history;
+pub mod history;
 pub mod increment;
 pub mod links;
 pub mod local_names;

@@ -1,11 +1,15 @@
 //! `djdns audit`: a page's history as a hash chain that reveals removed or altered rows.
 
-use std::{ops::Range, path::PathBuf};
+use std::path::PathBuf;
 
 use crate::json::contract::prints;
 use clap::{Args, ValueEnum};
 use djdns_api::report::history::AuditRow;
-use djdns_api::{draft::PageSelector, history::HistoryRow};
+use djdns_api::{
+    draft::PageSelector,
+    excerpt::HistoryFilter,
+    history::{GrantedRequest, HistoryRow},
+};
 use djdns_base::{
     time,
     util::plural::{join_displayed, singular_or_plural},
@@ -65,7 +69,7 @@ pub(crate) struct AuditCommand {
 enum Format {
     Json,
     Csv,
-    /// A table that shows people by name. --check does not read it
+    /// A table that shows people by name, and who asked for a change. --check does not read it
     Table,
 }
 
@@ -85,44 +89,40 @@ impl AuditCommand {
         let to = bound(&self.to).map_err(ClientError::invalid)?;
         let times = from.unwrap_or(0)..to.unwrap_or(u64::MAX);
         if context.json {
-            return output::print_json(&context.audit_log(&self.page)?.during(times));
+            return output::print_json(&context.audit_log_during(&self.page, times)?.rows);
         }
         let format = match self.format {
             Format::Json => AuditFormat::Json,
             Format::Csv => AuditFormat::Csv,
             Format::Table => {
                 let rows = HistoryPager::new(&self.page, &HistoryOptions::default())
+                    .with_filter(HistoryFilter::During(times))
                     .fetch_remaining(context)?;
-                let text = render_table(
-                    &rows,
-                    times,
-                    &KeyNames::load_with_key_suffixes(context),
-                    context.style,
-                );
+                let text =
+                    render_table(&rows, &KeyNames::load_with_key_suffixes(context), context.style);
                 return context.print_paged(&text);
             }
         };
-        output::print(&context.audit_log(&self.page)?.export(times, format))
+        output::print(&context.audit_log_during(&self.page, times)?.export(.., format))
     }
 }
 
-/// The rows within these times, oldest first. `rows` is the whole history, newest first.
-fn render_table(
-    rows: &[HistoryRow],
-    times: Range<u64>,
-    known: &KeyNames,
-    style: TerminalStyle,
-) -> String {
+/// A table with the oldest row first. `rows` has the newest row first.
+fn render_table(rows: &[HistoryRow], known: &KeyNames, style: TerminalStyle) -> String {
     let mut table = TextTable::new(["ROW", "WHEN", "WHAT", "ID", "BY", "CONTENT"]);
-    let numbered = (1u64..).zip(rows.iter().rev());
-    for (n, row) in numbered.filter(|(_, row)| times.contains(&row.time.map_or(0, |time| time.0))) {
+    for row in rows.iter().rev() {
+        let mut content = row.audited(known.people());
+        if let Some(GrantedRequest { id, requester }) = &row.request {
+            let requester = known.display_name(requester);
+            content = format!("{requester} asked (request {}): {content}", id.short());
+        }
         table.add_row([
-            number_cell(n),
+            number_cell(row.number),
             text_cell(row.time.map_or(String::new(), |time| time.to_string())),
             text_cell(row.kind.as_str()),
             text_cell(row.id.short()),
             text_cell(join_displayed(row.signers().map(|key| known.display_name(key)), ", ")),
-            text_cell(row.audited(known.people())),
+            text_cell(content),
         ]);
     }
     table.render(style)

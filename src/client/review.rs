@@ -119,10 +119,7 @@ impl Client {
         page: &str,
         below: Option<u64>,
         count: usize,
-        is_recent: bool,
     ) -> Result<Timeline<ChangeReview>> {
-        Ok(self
-            .call(calls::ReadTimeline { page: page.to_owned(), below, count, is_recent })?
-            .described())
+        Ok(self.call(calls::ReadTimeline { page: page.to_owned(), below, count })?.described())
     }
 }

@@ -33,7 +33,7 @@ use djdns_api::{
     timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
 };
 use djdns_base::{id::Id, key::PublicKey, util::advice::Advice};
-use djdns_page::name::Name;
+use djdns_page::name::{Name, Owner};
 
 use super::{Client, NoteKind, Result, Risk, signing::KeyNames};
 
@@ -70,10 +70,13 @@ pub fn fetch_last_changes(
 }
 
 /// The proposals that these rows of a page's history are about. `None` if they cannot be read.
+///
+/// With `name`, they show only the changes of that name and of the names below it.
 pub fn fetch_event_cards(
     client: &mut Client,
     page: &str,
     rows: &[HistoryRow],
+    name: Option<&Owner>,
 ) -> Option<EventCards> {
     use RowKind::{Ballot, Batch, Operation, Seal};
     let rows = rows.iter().filter(|row| matches!(row.kind, Operation | Batch | Ballot | Seal));
@@ -84,6 +87,7 @@ pub fn fetch_event_cards(
         let part = client.call_if_possible(calls::timeline::ReadEventCards {
             page: page.to_owned(),
             events: part.to_vec(),
+            name: name.cloned(),
         })?;
         all.cards.extend(part.cards);
         all.failures.extend(part.failures);

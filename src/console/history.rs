@@ -4,7 +4,7 @@
 
 use djdns_api::{
     change::ChangeTense,
-    excerpt::{HistoryCursor, HistoryQuery},
+    excerpt::{HistoryCursor, HistoryFilter, HistoryQuery},
     history::{HistoryRow, HistoryRowContents, HistoryRows},
     lookup::NameExplanation,
     report::{PageSummary, history::RowKind},
@@ -52,7 +52,7 @@ pub(crate) fn render_recent_changes(
 ) -> Html {
     let changes = console
         .client
-        .fetch_timeline(&page.page_id.to_string(), None, most, true)
+        .fetch_timeline(&page.page_id.to_string(), None, most)
         .map_or(Vec::new(), |timeline| timeline.changes);
     // Without seats, the rows offer no undo.
     let name = page.name.to_string();
@@ -128,13 +128,13 @@ pub(crate) fn render_history_section(
     }
     let below = query.get("below").parse().ok();
     let Timeline { changes, next, founded, has_gap } =
-        console.client.fetch_timeline(&page.page_id.to_string(), below, ENTRIES_SHOWN, false)?;
+        console.client.fetch_timeline(&page.page_id.to_string(), below, ENTRIES_SHOWN)?;
     let name = page.name.to_string();
     let id = page.page_id.to_string();
     let place = VotingContext { page: &name, id: &id, back: "", seats };
     let all = html! { a href=(history_url(page, &[("events", "all")])) { "All events" } };
     let founding = html! { (render_domain_name(&page.name)) " was founded with " (format_count(founded.1, "member")) };
-    // An update can read the page's whole log. Earlier changes stay as they are.
+    // An update can read the founding of a large page. Earlier changes stay as they are.
     let is_large = page.entries + page.participants > LARGE_PAGE_THRESHOLD;
     let body = html! {
         ul .rows .history data-still[below.is_some()] data-live=[is_large.then_some("30000")] {
@@ -208,14 +208,11 @@ fn render_event_log(
     query: &FormFields,
 ) -> Result<Html> {
     let position = |text: &str| {
-        let mut numbers = text.split('-').map(|number| number.parse::<u64>().ok());
-        let log = numbers.next()??;
-        let end = numbers.next()??;
-        let sent = numbers.next()??;
-        Some(HistoryCursor { log, end, sent: usize::try_from(sent).ok()? })
+        let (log, before) = text.split_once('-')?;
+        Some(HistoryCursor { log: log.parse().ok()?, before: before.parse().ok()? })
     };
-    let of =
-        HistoryQuery { from: position(query.get("events")), count: ENTRIES_SHOWN, diff: false };
+    let from = position(query.get("events"));
+    let of = HistoryQuery { from, count: ENTRIES_SHOWN, ..HistoryQuery::default() };
     let (id, name) = (page.page_id.to_string(), query.get("name"));
     let (part, title) = if name.is_empty() {
         (console.client.fetch_history_chunk(&id, of)?, "All events".to_owned())
@@ -227,7 +224,7 @@ fn render_event_log(
         );
         let options = HistoryOptions { diff: false, limit: Some(NAME_EVENTS_SHOWN) };
         let rows = HistoryPager::new(&id, &options)
-            .with_name(Some(owner))
+            .with_filter(HistoryFilter::Name(owner))
             .fetch_remaining(console.client)?;
         (HistoryRows { rows, next: None }, title)
     };
@@ -239,8 +236,8 @@ fn render_event_log(
         ul .rows .history { @for event in &part.rows { (event_row(console, event, &reviews)) } }
         @if part.rows.is_empty() { p .dim { "The history on this machine has no change of this name." } }
         @if part.rows.len() == NAME_EVENTS_SHOWN { p .dim { "Earlier changes are under “Final changes”." } }
-        @if let Some(HistoryCursor { log, end, sent }) = part.next {
-            a .button .secondary href=(history_url(page, &[("events", &format!("{log}-{end}-{sent}"))])) { "Earlier events" }
+        @if let Some(HistoryCursor { log, before }) = part.next {
+            a .button .secondary href=(history_url(page, &[("events", &format!("{log}-{before}"))])) { "Earlier events" }
         }
     };
     Ok(html! {
@@ -269,6 +266,7 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
         p {
             (render_untrusted_text(event.kind.as_str())) " " code { (event.id.short()) }
             @if let Some(author) = &event.author { " by " (render_untrusted_text(&people.person(author))) }
+            @if let Some(request) = &event.request { " · request " code { (request.id.short()) } }
             @if let Some(at) = event.time { " · " (render_timestamp(at, console.now)) }
         }
         @if let Some(review) = reviews.get(event.id) { (render_details(voice, &ChangeReview { tense: ChangeTense::Wanted, ..review.clone() })) }

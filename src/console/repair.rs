@@ -1,6 +1,7 @@
 //! The views that repair a page or this machine: one takes a file, and one chooses between two histories.
 
 use djdns_api::{
+    excerpt::HistoryFilter,
     history::{HistoryRow, SealSignatures},
     text::display_page_name,
 };
@@ -52,9 +53,9 @@ pub(crate) fn fork_view(console: &mut Console<'_>, query: &FormFields) -> Result
     let page = query.get("id");
     let summary = console.client.page_summary(page).ok();
     let rows = match summary.as_ref().and_then(|summary| summary.forked) {
-        Some(_) => {
-            HistoryPager::new(page, &HistoryOptions::default()).fetch_remaining(console.client)?
-        }
+        Some(_) => HistoryPager::new(page, &HistoryOptions::default())
+            .with_filter(HistoryFilter::Forks)
+            .fetch_remaining(console.client)?,
         None => Vec::new(),
     };
     let height = summary.as_ref().and_then(|summary| summary.forked);

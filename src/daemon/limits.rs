@@ -235,10 +235,8 @@ pub(crate) const REVIEW_REQUESTS_MAX: usize = 256;
 pub(crate) const REVIEW_CITING_VOTERS_MAX: usize = 32;
 /// Missing voters up to which every combination is tried when votes are lent (choice: 256 combinations).
 pub(crate) const REVIEW_COMBINED_VOTERS_MAX: usize = 8;
-/// Bytes at the end of a log that count as recent (choice: about a thousand statements).
-pub(crate) const REVIEW_RECENT_BYTES: u64 = 256 * KIB as u64;
-/// Further reads of that size for one view of the history, after newer changes are skipped (choice: 4 MB).
-pub(crate) const REVIEW_HISTORY_READS_MAX: usize = 16;
+/// Final changes that are searched for changes that a member has not seen (choice: some tenths of a second, once).
+pub(crate) const UNSEEN_CHANGES_READ_MAX: usize = 8192;
 /// A user's own votes that are listed for one page (choice: a few screens).
 pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;
 /// Pages whose unseen changes one response has (choice: a person is in a few clubs).
@@ -249,8 +247,6 @@ pub(crate) const UNDONE_STEPS_MAX: usize = 16;
 pub(crate) const UNDONE_NAMES_MAX: usize = 1000;
 /// Names of a page up to which that search reads the records of the founding (choice: some milliseconds).
 pub(crate) const UNDONE_GENESIS_NAMES_MAX: usize = 20_000;
-/// Bytes at the end of a log that are searched for the requesters of undone changes (choice: about a thousand decisions).
-pub(crate) const UNDONE_REQUEST_BYTES: u64 = 2048 * KIB as u64;
 
 /// How long she waits for that seal (choice: a few rounds between homes).
 pub const BASE_SEAL_TIMEOUT: Duration = Duration::from_secs(5);

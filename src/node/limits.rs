@@ -45,9 +45,10 @@ pub const SUPERSEDED_TOLD: Duration = Duration::from_hours(8 * 24);
 /// Newest closed operations of a page among which a removal is looked for (choice: some days of most pages).
 pub const REMOVALS_SOUGHT_MAX: usize = 256;
 
-/// Bytes of a log that take about as long to read and decode as one lookup by the index (choice: it only decides
-/// between two ways to the same result).
-pub const LOG_LOOKUP_BYTES: u64 = 4096;
+/// Rows of a page's history between two waypoints (choice: a millisecond to read, and two bytes on disk for each row).
+pub(crate) const LOG_WAYPOINT_ROWS: u64 = 128;
+/// Bytes of a log after which a waypoint is due, however few rows they have (choice: a millisecond to read).
+pub(crate) const LOG_WAYPOINT_BYTES: u64 = 256 * KIB as u64;
 /// Bytes of one record with a part of a page's initial entries (choice).
 pub(crate) const LOG_ENTRIES_CHUNK_BYTES: usize = MIB;
 
@@ -166,8 +167,6 @@ pub(crate) const NODES_SOUGHT_FOR: Duration = Duration::from_secs(60);
 
 /// Earlier changes of participants that are followed to find the previous rules (choice: a lookup each).
 pub const REVIEW_ROSTER_STEPS_MAX: usize = 256;
-/// Logs for which the position of the first statement is cached (choice: more pages than a console shows).
-pub(crate) const LOG_CACHED_STARTS_MAX: usize = 256;
 /// Memory for cached entries of foundings and snapshots (choice: some thousand names).
 pub(crate) const LOG_CACHED_VERSIONS_BYTES_MAX: usize = 4 * 1024 * KIB;
 

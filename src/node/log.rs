@@ -2,6 +2,8 @@
 
 pub mod append;
 pub(crate) mod checkpoint;
+pub mod events;
+mod export;
 mod former_members;
 pub mod former_names;
 pub(crate) mod lookups;

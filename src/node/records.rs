@@ -19,7 +19,10 @@ pub use comparison::compare_with_replay;
 use crate::{
     Node, ReopenError,
     limits::RECORDS_BACKLOG_BYTES,
-    log::replay::{self, Check, Note, Step},
+    log::{
+        events,
+        replay::{self, Check, Note, Step},
+    },
     memory, sentence,
 };
 
@@ -69,7 +72,7 @@ impl Node {
         if end.offset().abs_diff(mark.map_or(0, Mark::offset)) >= RECORDS_BACKLOG_BYTES {
             self.fold_to_end(page)?;
         }
-        Ok(())
+        events::extend_waypoints(self, *page)
     }
 
     fn fold_to_end(&self, id: &Id) -> Result<PageTable<'_>, ReadError> {

@@ -213,6 +213,6 @@ pub struct FormerMember {
     pub key: PublicKey,
     pub name: Option<String>,
     pub machines: Vec<PublicKey>,
-    /// The height of the seal that applied the removal, if it is remembered. 0: she was left out of a renewal.
+    /// The height of the seal that applied the removal, if it is known. 0: she was left out of a renewal.
     pub height: Option<u64>,
 }

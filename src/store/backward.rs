@@ -3,9 +3,16 @@
 //! Frames have no pointer to their predecessor. But no record can contain a valid frame header (see
 //! [`super::frame`]), so a search finds the beginning of a frame from any offset.
 
+use std::ops::{ControlFlow, Range};
+
 use djdns_base::id::Id;
 
-use super::{Cursor, Record, Store, StoreError, read_records, scan::POINT_READ_BYTES};
+use super::{
+    Cursor, FaultKind, Record, Store, StoreError,
+    frame::FrameRecords,
+    read_records,
+    scan::{POINT_READ_BYTES, ScanStep},
+};
 
 impl Store {
     /// The records that were appended together with a named record. `None` unless the index finds that record.
@@ -45,6 +52,33 @@ impl Store {
         let start = scan.position().offset;
         read_records(&mut scan, |_, record| visit(record))?;
         Ok(if start == first { Cursor::START } else { Cursor(start) })
+    }
+
+    /// Reads and checks the changes that begin within a range, until `visit` breaks. It gets each record with the position of its
+    /// change, and with its index in that change.
+    ///
+    /// # Errors
+    /// As for [`Store::read`], also if no change begins at the start of the range.
+    pub fn read_range(
+        &self,
+        page: &Id,
+        changes: Range<Cursor>,
+        visit: &mut dyn FnMut(Cursor, usize, Record) -> ControlFlow<()>,
+    ) -> Result<(), StoreError> {
+        let mut scan = self.open_scan(page, POINT_READ_BYTES)?;
+        scan.seek(changes.start.0)?;
+        while scan.position().offset < changes.end.0 {
+            let ScanStep::Frame { offset, frame } = scan.next_frame()? else { break };
+            for (nth, record) in FrameRecords::from_frame(frame).enumerate() {
+                let Ok(record) = record else {
+                    return Err(scan.fault_at_position(FaultKind::Record).into());
+                };
+                if visit(Cursor(offset), nth, record).is_break() {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// The position of the change that has a record. `None` if the index does not know it.

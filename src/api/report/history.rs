@@ -115,13 +115,17 @@ pub struct AuditRow {
 impl AuditRow {
     /// The chain value that this row must have after the row `before`.
     pub fn chained_to(&self, before: Option<&AuditRow>) -> String {
-        let before = before.map_or("0".repeat(64), |row| row.chain.clone());
-        let number = self.number.to_string();
-        let time = self.time.map_or(String::new(), |time| time.to_string());
-        let by = self.by.join(" ");
-        let fields = [&before, &number, &time, &self.cause, &self.kind, &self.id, &by, &self.what];
-        let parts: Vec<&[u8]> =
-            fields.iter().flat_map(|field| [field.as_bytes(), &[0][..]]).collect();
-        Id::hash(&parts).to_string()
+        hash_audit_row(self, before.map(|row| row.chain.as_str()))
     }
+}
+
+/// The chain value of a row after a row with the value `before`.
+pub(crate) fn hash_audit_row(row: &AuditRow, before: Option<&str>) -> String {
+    let before = before.map_or("0".repeat(64), str::to_owned);
+    let number = row.number.to_string();
+    let time = row.time.map_or(String::new(), |time| time.to_string());
+    let by = row.by.join(" ");
+    let fields = [&before, &number, &time, &row.cause, &row.kind, &row.id, &by, &row.what];
+    let parts: Vec<&[u8]> = fields.iter().flat_map(|field| [field.as_bytes(), &[0][..]]).collect();
+    Id::hash(&parts).to_string()
 }

@@ -53,10 +53,6 @@ pub(crate) fn describe(change: &ChangeDetails) -> ChangeDescription {
             describe_ballot(*votes, *choice, target.as_deref(), reason)
         }
         ChangeContent::Presence { before, after } => describe_presence(before.as_deref(), after),
-        ChangeContent::PresenceUpdate => ChangeDescription::of(Clause::act(
-            "update",
-            "the settings for hosting and lending".into(),
-        )),
     };
     if let Some(withdrawal) = change.withdrawal {
         description.notes.insert(0, describe_withdrawal(change, withdrawal));

@@ -7,13 +7,32 @@ use djdns_base::{
     time::date,
     util::{
         people::DisplayNames,
-        plural::{format_count, format_percent},
+        plural::{format_count, format_percent, to_strings},
     },
 };
 use djdns_governance::presence::Presence;
 
 use super::proposal::choice_label;
-use crate::history::{HistoryRow, HistoryRowContents, SealEffect};
+use crate::{
+    history::{HistoryRow, HistoryRowContents, SealEffect},
+    report::history::{AuditRow, hash_audit_row},
+};
+
+/// A row as the audit log has it, after a row with the chain value `before`.
+pub fn build_audit_row(row: &HistoryRow, before: Option<&str>) -> AuditRow {
+    let mut audited = AuditRow {
+        number: row.number,
+        time: row.time.map(|time| time.0),
+        cause: row.cause.clone(),
+        kind: row.kind.as_str().to_owned(),
+        id: row.id.to_string(),
+        by: to_strings(row.signers()),
+        what: row.audited(&DisplayNames::unnamed()),
+        chain: String::new(),
+    };
+    audited.chain = hash_audit_row(&audited, before);
+    audited
+}
 
 impl HistoryRow {
     pub fn summary(&self, people: &DisplayNames) -> String {

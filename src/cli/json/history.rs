@@ -1,6 +1,6 @@
 //! The history of a page in `--json`.
 
-use djdns_api::history::{HistoryRow, SealEffect, SealSignatures};
+use djdns_api::history::{GrantedRequest, HistoryRow, SealEffect, SealSignatures};
 use djdns_base::{
     id::Id,
     key::PublicKey,
@@ -16,6 +16,9 @@ pub(crate) struct HistoryRowJson<'a> {
     kind: &'static str,
     id: Id,
     author: Option<PublicKey>,
+    /// The request that an operation carries out, as its author has cited it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    request: Option<GrantedRequest>,
     what: String,
     time: Option<Timestamp>,
     seal: Option<SealJson<'a>>,
@@ -29,6 +32,7 @@ impl<'a> From<&'a HistoryRow> for HistoryRowJson<'a> {
             kind: row.kind.as_str(),
             id: row.id,
             author: row.author,
+            request: row.request,
             what: row.summary(&DisplayNames::unnamed()),
             time: row.time,
             seal: row.seal.as_deref().map(SealJson::from),

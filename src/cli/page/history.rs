@@ -9,6 +9,7 @@ use clap::Args;
 use djdns_api::{
     change::ChangeTense,
     draft::PageSelector,
+    excerpt::HistoryFilter,
     history::{HistoryRow, HistoryRowContents, SealEffect, SealSignatures},
     proposal::ProposalState,
     report::history::RowKind,
@@ -25,6 +26,7 @@ use djdns_client::{
     ClientError, HistoryOptions, Result, attendance, pages::history::HistoryPager, propose::entry,
     review::ReviewsById, signing::KeyNames, timeline,
 };
+use djdns_page::name::Owner;
 
 use crate::{
     args,
@@ -77,15 +79,17 @@ impl HistoryCommand {
             let page = context.page_name(&self.page)?;
             entry::parse_owner_with_hint(context, &page, name)
         });
+        let name = name.transpose()?;
+        let filter = name.clone().map_or(HistoryFilter::All, HistoryFilter::Name);
         let options = HistoryOptions { diff: self.diff || name.is_some(), limit: self.limit };
-        let mut parts = HistoryPager::new(&self.page, &options).with_name(name.transpose()?);
+        let mut parts = HistoryPager::new(&self.page, &options).with_filter(filter);
         let events =
             if in_parts { parts.fetch_next(context)? } else { parts.fetch_remaining(context)? };
         if context.json {
             return output::print_json(&Vec::from_iter(events.iter().map(HistoryRowJson::from)));
         }
 
-        let mut listing = HistoryRenderer::new(&self.page, context.style);
+        let mut listing = HistoryRenderer::new(&self.page, name, context.style);
         let is_short = context.list_length() == attendance::MemberListLength::Short;
         let mut render =
             |context: &mut CommandContext, mut events: Vec<HistoryRow>, is_last: bool| {
@@ -141,6 +145,8 @@ fn collect_mentioned_keys(events: &[HistoryRow], cards: &EventCards) -> BTreeSet
 /// Renders the parts of a history as cards, or with `--details` as rows of one table.
 struct HistoryRenderer<'a> {
     page: &'a str,
+    /// The name whose changes are listed.
+    name: Option<Owner>,
     style: TerminalStyle,
     /// The proposals and settings that have had their card.
     shown: HashSet<Id>,
@@ -151,8 +157,15 @@ struct HistoryRenderer<'a> {
 }
 
 impl<'a> HistoryRenderer<'a> {
-    fn new(page: &'a str, style: TerminalStyle) -> HistoryRenderer<'a> {
-        HistoryRenderer { page, style, shown: HashSet::new(), settings_in_a_row: 0, widest: None }
+    fn new(page: &'a str, name: Option<Owner>, style: TerminalStyle) -> HistoryRenderer<'a> {
+        HistoryRenderer {
+            page,
+            name,
+            style,
+            shown: HashSet::new(),
+            settings_in_a_row: 0,
+            widest: None,
+        }
     }
 
     /// Removes all but the first settings of members in a row. Returns how many were removed before each remaining event.
@@ -182,7 +195,7 @@ impl<'a> HistoryRenderer<'a> {
             return String::new();
         }
 
-        let found = timeline::fetch_event_cards(context, self.page, events);
+        let found = timeline::fetch_event_cards(context, self.page, events, self.name.as_ref());
         let has_cards = found.is_some();
         let found = found.unwrap_or_default();
 
@@ -261,6 +274,9 @@ impl<'a> HistoryRenderer<'a> {
         };
         let mut descriptions: Vec<Vec<String>> = events.iter().map(describe).collect();
         for (event, lines) in events.iter().zip(&mut descriptions) {
+            if let Some(request) = &event.request {
+                lines[0] += &format!(" (request {})", request.id.short());
+            }
             let cells = [
                 event.time.map_or(String::new(), |time| time.to_string()),
                 event.kind.as_str().to_owned(),
@@ -312,7 +328,7 @@ fn render_card(
 ) -> String {
     let mut title = sentences::render_text(&review.sentence(cards.known.reader()), cards.known);
     if review.votes.is_some() {
-        title += &format!(" (proposal {})", review.id.short());
+        title += &format!(" (proposal {})", review.shown_id().short());
     }
 
     let failure =

@@ -4,7 +4,7 @@ mod csv;
 mod filled;
 
 use std::{
-    ops::{RangeBounds, RangeInclusive},
+    ops::{Range, RangeBounds, RangeInclusive},
     path::Path,
 };
 
@@ -59,15 +59,20 @@ impl AuditLog {
 impl Client {
     /// Returns the audit log of a page.
     pub fn audit_log(&mut self, page: &str) -> Result<AuditLog> {
-        let mut rows: Vec<AuditRow> = Vec::new();
-        loop {
-            let after = rows.last().map_or(0, |row| row.number);
-            let (part, more) = self.call(calls::ReadAuditLog { page: page.to_owned(), after })?;
+        self.audit_log_during(page, 0..u64::MAX)
+    }
+
+    /// The rows of [`AuditLog::during`], without reading the other rows.
+    pub fn audit_log_during(&mut self, page: &str, times: Range<u64>) -> Result<AuditLog> {
+        let mut rows = Vec::new();
+        let mut next = Some(1);
+        while let Some(first) = next {
+            let call = calls::ReadAuditLog { page: page.to_owned(), first, times: times.clone() };
+            let (part, rest) = self.call(call)?;
             rows.extend(part);
-            if !more {
-                return Ok(AuditLog { rows });
-            }
+            next = rest;
         }
+        Ok(AuditLog { rows })
     }
 }
 

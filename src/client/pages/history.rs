@@ -1,16 +1,14 @@
 //! Reads the history of a page, newest first.
 
 use djdns_api::{
-    change::OperationSubject,
     control::calls,
     draft::PageSelector,
-    excerpt::HistoryQuery,
-    history::{HistoryRow, HistoryRowContents, HistoryRows},
+    excerpt::{HistoryFilter, HistoryQuery},
+    history::{HistoryRow, HistoryRows},
     report::history::RowKind,
     text::change::diff::lines_to_strings,
 };
 use djdns_base::{id::Id, key::PublicKey, util::people::DisplayNames};
-use djdns_page::name::Owner;
 
 use crate::{Client, Result};
 
@@ -116,18 +114,18 @@ pub struct HistoryPager {
     next: HistoryQuery,
     /// The largest number of further events.
     left: usize,
-    name: Option<Owner>,
 }
 
 impl HistoryPager {
     pub fn new(page: &str, &HistoryOptions { diff, limit }: &HistoryOptions) -> HistoryPager {
-        let next = HistoryQuery { from: None, count: FIRST_CHUNK_EVENTS, diff };
-        HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX), name: None }
+        let next = HistoryQuery { count: FIRST_CHUNK_EVENTS, diff, ..HistoryQuery::default() };
+        HistoryPager { page: page.to_owned(), next, left: limit.unwrap_or(usize::MAX) }
     }
 
-    /// Only the changes of this name and of the names below it, and the seals that have made them final.
-    pub fn with_name(self, name: Option<Owner>) -> HistoryPager {
-        HistoryPager { name, ..self }
+    /// Only some of the events.
+    pub fn with_filter(mut self, filter: HistoryFilter) -> HistoryPager {
+        self.next.filter = filter;
+        self
     }
 
     pub fn has_more(&self) -> bool {
@@ -144,32 +142,16 @@ impl HistoryPager {
     }
 
     pub fn fetch_next(&mut self, client: &mut Client) -> Result<Vec<HistoryRow>> {
-        let wanted = if self.name.is_some() { usize::MAX } else { self.left };
-        let of = HistoryQuery { count: self.next.count.min(wanted), ..self.next };
-        let HistoryRows { mut rows, next } = client.fetch_history_chunk(&self.page, of)?;
-        if let Some(name) = &self.name {
-            rows.retain_mut(|row| keep_changes_of(name, row));
-        }
+        self.next.count = self.next.count.min(self.left);
+        let HistoryRows { mut rows, next } =
+            client.fetch_history_chunk(&self.page, self.next.clone())?;
         rows.truncate(self.left);
+
         self.left = if next.is_some() { self.left - rows.len() } else { 0 };
-        self.next = HistoryQuery { from: next, count: of.count.saturating_mul(2), ..of };
+        self.next.from = next;
+        self.next.count = self.next.count.saturating_mul(2);
         Ok(rows)
     }
-}
-
-/// Removes the changes of other names from a seal. Returns whether the row is about this name.
-fn keep_changes_of(name: &Owner, row: &mut HistoryRow) -> bool {
-    let is_about = |contents: &HistoryRowContents| match contents {
-        HistoryRowContents::Operation {
-            subject: OperationSubject::Entry { owner, .. } | OperationSubject::Link { owner, .. },
-            ..
-        } => std::iter::successors(Some(owner.clone()), Owner::parent).any(|above| above == *name),
-        _ => false,
-    };
-
-    let Some(seal) = &mut row.seal else { return is_about(&row.contents) };
-    seal.applied.retain(|(_, contents)| is_about(contents));
-    !seal.applied.is_empty()
 }
 
 impl Client {

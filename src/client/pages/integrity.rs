@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 
 use djdns_api::{
     control::calls,
+    excerpt::HistoryFilter,
     report::{FieldReport, ForkChoiceReport, VerifyReport},
     trust::HistoryGap,
 };
@@ -139,7 +140,9 @@ impl Client {
 
     /// Gets consent if the digits name a seal that contradicts the stored history.
     pub fn confirm_other_seal(&mut self, page: &str, digits: &str, yes: bool) -> Result<()> {
-        let rows = HistoryPager::new(page, &HistoryOptions::default()).fetch_remaining(self)?;
+        let rows = HistoryPager::new(page, &HistoryOptions::default())
+            .with_filter(HistoryFilter::Forks)
+            .fetch_remaining(self)?;
         let chosen = rows.iter().filter(|row| row.id.has_hex_prefix(digits));
         let Some(seal) =
             chosen.filter_map(|row| row.seal.as_ref()).find(|seal| seal.contradicts.is_some())

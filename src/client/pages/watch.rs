@@ -136,7 +136,7 @@ impl Client {
 
 /// The kind and id of the newest event.
 fn newest_event(client: &mut Client, page: &str) -> Result<Option<(RowKind, Id)>> {
-    let of = HistoryQuery { from: None, count: 1, diff: false };
+    let of = HistoryQuery { count: 1, ..HistoryQuery::default() };
     let part = client.call(calls::ReadHistory { page: page.to_owned(), query: of })?;
     Ok(part.rows.first().map(|row| (row.kind, row.id)))
 }

@@ -9,24 +9,28 @@ use djdns_api::{
     failure::Failure,
     report::effect::{ChangedEntry, changed_types, undo_entry_change},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{
+    id::Id,
+    key::{PublicKey, RawKey},
+};
 use djdns_governance::{
     Governance,
     history::Outcome,
-    operation::{Change, Register, RosterChange},
-    statement::Statement,
+    operation::{Change, Register, RosterChange, SetRoster},
 };
-use djdns_node::{Node, Progress, log::versions::EntryVersionLog, sentence};
-use djdns_page::{Page, entry::RecordSets};
+use djdns_history::{ProposalRecord, Records};
+use djdns_node::{Node, Progress, log::versions::EntryVersionLog};
+use djdns_page::{
+    entry::RecordSets,
+    genesis::{Parameters, Roster},
+    origin_roster_version,
+};
 
 use self::site_version::SiteVersionMatch;
-use super::operations;
 use crate::limits::CONTROL_PART_BYTES;
 
 /// Later changes of an entry that are searched for the one that blocks an undo (choice: few names change more often).
 const LATER_CHANGES_MAX: usize = 32;
-/// Statements that are looked up one by one (choice: a batch within the default number of slots).
-const STATEMENT_LOOKUPS_MAX: usize = 300;
 
 /// The effect of the operation or batch whose id starts with `prefix`, without its first `after` operations.
 /// `prefix` may also begin the id of a site's version.
@@ -40,25 +44,24 @@ pub(crate) fn report_effect(
     after: usize,
     progress: Progress,
 ) -> Result<AppliedChanges, Failure> {
-    let versions = load_versions(node, page, prefix)?;
-    if versions.ids_with_prefix(prefix).is_empty()
-        && let Some(version) = site_version::find_by_prefix(node, page, prefix)?
-    {
-        return match version {
-            SiteVersionMatch::PublishedBy(id) => {
+    let records = node.records(&page.page().id())?;
+    let Some(record) = find_by_prefix(&records, prefix)? else {
+        return match site_version::find_by_prefix(node, &records, page, prefix)? {
+            Some(SiteVersionMatch::PublishedBy(id)) => {
                 report_effect(node, page, &id.to_string(), after, progress)
             }
-            SiteVersionMatch::Earlier(effect) => Ok(*effect),
+            Some(SiteVersionMatch::Earlier(effect)) => Ok(*effect),
+            None => {
+                let page = page.page().name().clone();
+                Err(ProposalError::NotInHistory { page, prefix: prefix.to_owned() }.into())
+            }
         };
-    }
-
-    let sealed_at = |id: &Id| match page.outcome(id) {
-        Some(Outcome::Sealed(height)) => Some(height),
-        _ => versions.sealed_height(id),
     };
-    let id = find_id_by_prefix(page, &versions, prefix)?;
-    let batch = versions.statement(&id).and_then(|statement| statement.as_batch());
-    let ids = batch.map_or(std::slice::from_ref(&id), |batch| &batch.operations);
+
+    let id = record.id();
+    let batch = record.statement.as_batch();
+    let ids = record.operations();
+    let versions = load_versions(node, page, ids.get(after..).unwrap_or_default())?;
     let mut effect = AppliedChanges {
         page: page.page().name().clone(),
         id,
@@ -78,9 +81,14 @@ pub(crate) fn report_effect(
             continue;
         };
         let register = change.register();
-        let is_applied = sealed_at(id).is_some() || page.chain(&register).contains(id);
+        let outcome = records.outcome(id)?;
+        let sealed_at = match outcome {
+            Some(Outcome::Sealed(height)) => Some(height),
+            _ => None,
+        };
+        let is_applied = sealed_at.is_some() || page.chain(&register).contains(id);
         if !is_applied && batch.is_none() {
-            return Err(Failure::refused(explain_nothing_to_undo(page, &versions, id)));
+            return Err(explain_nothing_to_undo(page, &versions, id, outcome));
         }
         if !is_applied {
             continue;
@@ -93,11 +101,12 @@ pub(crate) fn report_effect(
                 && before.is_none_or(|before| before == links(&changed.after))
         });
         let Some(changed) = changed else {
-            let before = sealed_at(id).and_then(|height| height.checked_sub(1));
-            let before = before.and_then(|height| node.page_at(page, height, progress).ok());
-            let before = before.as_ref().map(Governance::page);
+            let mut previous = Box::<PreviousValues>::default();
+            if let (Change::SetRoster(set), Some(height)) = (change, sealed_at) {
+                *previous = find_previous_values(node, &records, page, set, height, progress)?;
+            }
             let entry = versions.entry_change(id).and_then(|changed| changed.before);
-            let previous = Box::new(find_previous_value(change, before, entry.as_ref()));
+            previous.link = entry.as_ref().and_then(RecordSets::page_link).map(|link| link.page);
             let why = find_subject(&versions, id)
                 .map(|subject| IrreversibleReason::NotNames(subject, previous));
             effect.others.extend(why.map(|why| (*id, why)));
@@ -117,28 +126,30 @@ pub(crate) fn report_effect(
     Ok(effect)
 }
 
-/// The statements with this prefix, the operations of their batches, and the newest changes of the same entries.
-///
-/// Reads the whole log for a large batch, and for an operation whose outcome is no longer in memory.
-fn load_versions(node: &Node, page: &Governance, prefix: &str) -> Result<EntryVersionLog, Failure> {
-    let stored = |id: &Id| node.stored_statement(&page.page().id(), id);
-    let mut ids = node.store.ids_with_prefix(prefix).map_err(sentence)?;
-    ids.truncate(STATEMENT_LOOKUPS_MAX + 1);
-    let found: Vec<Statement> = ids.iter().filter_map(stored).collect();
-    ids.extend(found.iter().filter_map(Statement::as_batch).flat_map(|batch| &batch.operations));
-    if ids.len() > STATEMENT_LOOKUPS_MAX {
-        return EntryVersionLog::read(node, page.page());
-    }
-    for statement in ids.clone().iter().filter_map(stored) {
-        let Some(operation) = statement.as_operation() else { continue };
-        if page.proposal(&statement.id()).is_none() && page.outcome(&statement.id()).is_none() {
-            return EntryVersionLog::read(node, page.page());
+/// These operations, and the newest changes of the same entries.
+fn load_versions(
+    node: &Node,
+    page: &Governance,
+    operations: &[Id],
+) -> Result<EntryVersionLog, Failure> {
+    let read_change = |id: &Id| {
+        let statement = node.stored_statement(&page.page().id(), id)?;
+        let change = &statement.as_operation()?.change;
+        Some((change.register(), change.parent()))
+    };
+
+    let mut ids = operations.to_vec();
+    for id in operations {
+        let Some((register @ Register::Entry(_), _)) = read_change(id) else { continue };
+        let mut version = page.version(&register);
+        for _ in 0..LATER_CHANGES_MAX {
+            if version == *id {
+                break;
+            }
+            let Some((_, parent)) = read_change(&version) else { break };
+            ids.push(version);
+            version = parent;
         }
-        let newest = page.version(&operation.change.register());
-        let parent = |id: &Id| Some(stored(id)?.as_operation()?.change.parent());
-        let later =
-            std::iter::successors(Some(newest), parent).take_while(|id| *id != statement.id());
-        ids.extend(later.take(LATER_CHANGES_MAX));
     }
     EntryVersionLog::read_for_operations(node, page.page(), &ids)
 }
@@ -149,22 +160,15 @@ fn estimate_entry_bytes(sets: &RecordSets) -> usize {
     records.map(|rdata| rdata.0.len() + 16).sum::<usize>() + 64
 }
 
-fn find_id_by_prefix(
-    page: &Governance,
-    versions: &EntryVersionLog,
-    prefix: &str,
-) -> Result<Id, Failure> {
-    match &versions.ids_with_prefix(prefix)[..] {
-        [id] => Ok(*id),
-        [] => Err(ProposalError::NotInHistory {
-            page: page.page().name().clone(),
-            prefix: prefix.to_owned(),
-        }
-        .into()),
-        [one, other, ..] => Err(Failure::refused(format!(
+fn find_by_prefix(records: &Records<'_>, prefix: &str) -> Result<Option<ProposalRecord>, Failure> {
+    let mut ids = records.ids_with_prefix(prefix);
+    let Some(one) = ids.next().transpose()? else { return Ok(None) };
+    if let Some(other) = ids.next().transpose()? {
+        return Err(Failure::refused(format!(
             "`{prefix}` matches both {one} and {other}: give more digits"
-        ))),
+        )));
     }
+    Ok(records.proposal(&one)?)
 }
 
 fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<OperationSubject> {
@@ -176,44 +180,77 @@ fn find_subject(versions: &EntryVersionLog, id: &Id) -> Option<OperationSubject>
     ))
 }
 
-/// `before` is the page before the change, and `entry` the entry that it relinked, if they are known.
-fn find_previous_value(
-    change: &Change,
-    before: Option<&Page>,
-    entry: Option<&RecordSets>,
-) -> PreviousValues {
-    let key = match change {
-        Change::SetRoster(set) => match &set.change {
-            RosterChange::Remove(key) => Some(*key),
-            RosterChange::SetPower(set) => Some(set.key),
-            _ => None,
-        },
-        _ => None,
+/// The power or the parameters that a change of the roster has replaced under the seal of this height.
+fn find_previous_values(
+    node: &Node,
+    records: &Records<'_>,
+    page: &Governance,
+    set: &SetRoster,
+    height: u64,
+    progress: Progress,
+) -> Result<PreviousValues, Failure> {
+    // `None` stands for the parameters.
+    let mut member = match &set.change {
+        RosterChange::Remove(key) => Some(*key),
+        RosterChange::SetPower(new) => Some(new.key),
+        RosterChange::SetParameters(_) => None,
+        RosterChange::Add(_) | RosterChange::Replace(_) => return Ok(PreviousValues::default()),
     };
-    PreviousValues {
-        link: entry.and_then(RecordSets::page_link).map(|link| link.page),
-        power: key.and_then(|key| before?.roster().power(&PublicKey::admit(key).ok()?)),
-        parameters: before.map(|page| page.parameters().clone()),
+    let changed_member = member;
+    let with_power = |power| PreviousValues { power: Some(power), ..PreviousValues::default() };
+    let look_up =
+        |member: Option<RawKey>, roster: &Roster, parameters: &Parameters| PreviousValues {
+            link: None,
+            power: member.and_then(|key| roster.power(&PublicKey::admit(key).ok()?)),
+            parameters: Some(parameters.clone()),
+        };
+
+    let genesis = page.page().genesis();
+    let mut version = set.parent;
+    while let Some(record) = records.proposal(&version)?
+        && let Some(Change::SetRoster(earlier)) = record.change()
+    {
+        match &earlier.change {
+            RosterChange::Add(new) if member == Some(new.key) => return Ok(with_power(new.power)),
+            RosterChange::SetPower(new) if member == Some(new.key) => {
+                return Ok(with_power(new.power));
+            }
+            RosterChange::SetParameters(parameters) if member.is_none() => {
+                return Ok(look_up(None, genesis.roster(), parameters));
+            }
+            RosterChange::Replace(keys) if member == Some(keys.new) => member = Some(keys.old),
+            _ => {}
+        }
+        version = earlier.parent;
     }
+    if version == origin_roster_version(&page.page().id()) {
+        return Ok(look_up(member, genesis.roster(), &genesis.raw().parameters));
+    }
+
+    // The earlier changes lie in a hole of the log, and only a snapshot has their result.
+    let before = node.page_at(page, height.saturating_sub(1), progress).ok();
+    Ok(before.map_or_default(|before| {
+        look_up(changed_member, before.page().roster(), before.page().parameters())
+    }))
 }
 
 /// Why there is nothing to undo, and what to do instead.
-fn explain_nothing_to_undo(page: &Governance, versions: &EntryVersionLog, id: &Id) -> String {
+fn explain_nothing_to_undo(
+    page: &Governance,
+    versions: &EntryVersionLog,
+    id: &Id,
+    outcome: Option<Outcome>,
+) -> Failure {
     let short = id.short();
     let change = find_subject(versions, id).map_or_default(|subject| subject.to_string());
-    if let Some(outcome) = page.outcome(id) {
-        return format!(
-            "{short} ({change}) never took effect: {outcome}. There is nothing to undo"
-        );
+    if page.proposal(id).is_some() {
+        let page = page.page().name().clone();
+        return ProposalError::NotInEffect { page, operation: *id, change }.into();
     }
-    match operations::find_operation_state(page, id) {
-        Some(_) => {
-            ProposalError::NotInEffect { page: page.page().name().clone(), operation: *id, change }
-                .message()
-                .to_text()
-        }
-        None => format!("{short} ({change}) never took effect. There is nothing to undo"),
-    }
+    let cause = outcome.map_or_default(|outcome| format!(": {outcome}"));
+    Failure::refused(format!(
+        "{short} ({change}) never took effect{cause}. There is nothing to undo"
+    ))
 }
 
 /// The changes that keep an operation from being undone, newest first. Other later changes of its entry are left out.

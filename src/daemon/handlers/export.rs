@@ -7,20 +7,11 @@ use djdns_api::{
 };
 use djdns_base::util::message::message;
 use djdns_governance::Governance;
-use djdns_node::{
-    Node,
-    export_snapshot::RecordIterator,
-    log::{replay, snapshot::to_bundle_record},
-    sentence,
-};
+use djdns_node::{Node, export_snapshot::RecordIterator};
 use djdns_page::entry::Rdata;
-use djdns_store::Cursor;
 
 use super::{reading::PageContentsCursor, registry::Handlers, session_state::Transfer};
 use crate::limits::CONTROL_PART_BYTES;
-
-/// Bits of a log position that number the records of one change.
-const RECORD_BITS: u32 = 24;
 
 /// What a client is reading in parts.
 #[derive(Default)]
@@ -86,9 +77,10 @@ impl ExportState {
         page: &Governance,
         from: u64,
     ) -> Result<BundlePart, Failure> {
-        let log_id = || node.store.log_id(&page.page().id()).map_err(sentence);
+        let id = page.page().id();
+        let log_id = || node.log_id(&id);
         let first = self.bundled_log.filter(|_| from > 0).map_or_else(log_id, Ok)?;
-        let part = read_bundle_part(node, page, from);
+        let part = node.read_bundle_part(&id, from, CONTROL_PART_BYTES);
         if log_id()? != first {
             return Err(Failure::refused(
                 message!("the page's log was rewritten while it was exported")
@@ -110,7 +102,9 @@ impl ExportState {
         let mut rest = match self.snapshot.take() {
             Some(rest) if from > 0 => rest,
             // A page without a seal has no history to leave out.
-            _ if page.page().height() == 0 => return read_bundle_part(node, page, from),
+            _ if page.page().height() == 0 => {
+                return node.read_bundle_part(&page.page().id(), from, CONTROL_PART_BYTES);
+            }
             _ if from == 0 => node.export_snapshot(page)?,
             _ => return Err(Failure::refused("the page changed during its export: try again")),
         };
@@ -124,28 +118,4 @@ impl ExportState {
         self.snapshot = Some(rest);
         Ok((records, from.checked_add(1)))
     }
-}
-
-/// The next part of a page's log. `from` is 0, or the place that the last reply named.
-fn read_bundle_part(node: &Node, page: &Governance, from: u64) -> Result<BundlePart, Failure> {
-    let id = page.page().id();
-    let mut records = Vec::new();
-    let mut bytes = 0;
-    let mut change = Cursor::at(from >> RECORD_BITS);
-    let mut skipped = (from & ((1 << RECORD_BITS) - 1)) as usize;
-    while let Some((found, after)) = node.store.read_change(&id, change).map_err(sentence)? {
-        for (n, record) in found.into_iter().enumerate().skip(skipped) {
-            if replay::is_local(record.kind) {
-                continue;
-            }
-            if bytes >= CONTROL_PART_BYTES {
-                return Ok((records, Some(change.offset() << RECORD_BITS | n as u64)));
-            }
-            let record = to_bundle_record(record);
-            bytes += record.bytes.len();
-            records.push((record.kind, Rdata(record.bytes.into())));
-        }
-        (change, skipped) = (after, 0);
-    }
-    Ok((records, None))
 }

@@ -1,32 +1,30 @@
-//! The answers to `djdns page history` and `djdns audit`.
-//!
-//! A part of the history usually needs only the end of the log. The whole log is read if the part has a fork, a snapshot, a seal with more
-//! than 1000 seats, or changes that were imported from a bundle.
+//! The answers to `djdns page history` and `djdns audit`, in parts.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::Range};
 
 use djdns_api::{
     change::{EntryChange, OperationSubject},
     control::calls::{CountOwnStatements, ReadAuditLog, ReadHistory},
-    excerpt::{HistoryCursor, HistoryQuery},
+    excerpt::{HistoryCursor, HistoryFilter, HistoryQuery},
     failure::Failure,
-    history::{HistoryRow, HistoryRowContents, HistoryRows},
+    history::{GrantedRequest, HistoryRow, HistoryRowContents, HistoryRows},
     report::{
         SealChoice,
-        history::{AuditRow, Cause, RowKind},
+        history::{AuditRow, RowKind},
     },
     text::change::diff,
 };
-use djdns_base::{
-    id::Id,
-    key::PublicKey,
-    util::{people::DisplayNames, plural::to_strings},
-};
+use djdns_base::{id::Id, key::PublicKey};
 use djdns_governance::{Governance, forks::Decision};
-use djdns_node::{Node, log::versions::EntryVersionLog, sentence};
-use djdns_store::Cursor;
+use djdns_node::{
+    Node,
+    log::{
+        events::{EventLog, read_name_rows},
+        versions::EntryVersionLog,
+    },
+};
 
-use super::{audit_log, registry::Handlers};
+use super::registry::Handlers;
 use crate::limits::CONTROL_PART_BYTES;
 
 pub(super) fn register(handlers: &mut Handlers) {
@@ -35,79 +33,97 @@ pub(super) fn register(handlers: &mut Handlers) {
     });
     handlers.add(|cx, CountOwnStatements { page }| {
         let page = cx.api.select_or_fetch_page(&page)?;
-        let rows = audit_log::read_all_rows(cx.node, &page.page().id())?;
-        let is_demonstration = page.page().is_demonstration();
-        Ok(rows.iter().filter(|row| is_made_here(&row.cause, is_demonstration)).count())
+        let log = EventLog::open(cx.node, page.page().id())?;
+        Ok(log.count_own_rows(page.page().is_demonstration()))
     });
-    handlers.add(|cx, ReadAuditLog { page, after }| {
-        read_audit_rows(cx.node, &cx.api.select_or_fetch_page(&page)?, after)
+    handlers.add(|cx, ReadAuditLog { page, first, times }| {
+        let page = cx.api.select_or_fetch_page(&page)?;
+        read_audit_part(&EventLog::open(cx.node, page.page().id())?, first, &times)
     });
 }
 
-/// A part of the history, newest first. Reads only that part of the log.
-///
-/// # Errors
-/// [`Failure`] when the log cannot be read, or was replaced since the previous part.
-pub(crate) fn read_history_part(
+/// A part of the history, newest first. Fails if the log was replaced since the previous part.
+fn read_history_part(
     node: &Node,
     page: &Governance,
-    of: &HistoryQuery,
+    query: &HistoryQuery,
 ) -> Result<HistoryRows, Failure> {
     let id = page.page().id();
-    let log = node.store.log_id(&id).map_err(sentence)?;
-    let newest = || HistoryCursor { log, end: node.store.bytes(&id).unwrap_or(0), sent: 0 };
-    let from = of.from.unwrap_or_else(newest);
+    let log = node.log_id(&id)?;
+    let from = query.from.unwrap_or(HistoryCursor { log, before: u64::MAX });
     if from.log != log {
         return Err(Failure::refused(format!(
             "the history of {} was replaced while it was listed. Run the command again",
             page.page().name()
         )));
     }
-    let rows =
-        read_rows_before(node, &id, from, of.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES))?;
-    let versions = of.diff.then(|| {
-        let ids: BTreeSet<Id> = rows.iter().flat_map(|(row, _)| operations_in(row)).collect();
+
+    let count = query.count.clamp(1, CONTROL_PART_BYTES / EVENT_BYTES);
+    let (rows, mut rest) = read_rows_before(node, id, &query.filter, from.before, count)?;
+    let versions = query.diff.then(|| {
+        let ids: BTreeSet<Id> = rows.iter().flat_map(operations_in).collect();
         EntryVersionLog::read_for_operations(node, page.page(), &Vec::from_iter(ids))
     });
     let versions = versions.transpose()?;
+    let records = node.records(&id)?;
     let contradicting = node.double_voters(&id);
-    let mut part = HistoryRows { rows: Vec::new(), next: None };
+
+    let mut part = Vec::new();
     let mut bytes = 0;
-    for (row, next) in rows {
-        let row = add_row_details(row, &contradicting, versions.as_ref());
-        bytes += estimate_row_bytes(&row);
-        part.rows.push(row);
-        part.next = next;
+    for mut row in rows.into_iter().rev() {
         if bytes >= CONTROL_PART_BYTES {
+            rest = Some(row.number + 1);
             break;
         }
+        if row.kind == RowKind::Operation {
+            let cited = records.proposal(&row.id)?.and_then(|record| record.request);
+            row.request =
+                cited.map(|cited| GrantedRequest { id: cited.request, requester: cited.requester });
+        }
+        let row = add_row_details(row, &contradicting, versions.as_ref());
+        bytes += estimate_row_bytes(&row);
+        part.push(row);
     }
-    Ok(part)
+    Ok(HistoryRows { rows: part, next: rest.map(|before| HistoryCursor { log, before }) })
 }
 
-/// Up to `count` rows before a position, newest first, each with the position of the next older row.
+/// Up to `count` rows below the number `before`, oldest first, and the number below which more rows remain.
 fn read_rows_before(
     node: &Node,
-    page: &Id,
-    from: HistoryCursor,
+    page: Id,
+    filter: &HistoryFilter,
+    before: u64,
     count: usize,
-) -> Result<Vec<(HistoryRow, Option<HistoryCursor>)>, Failure> {
-    let mut rows = Vec::new();
-    let mut next = Some(from);
-    let mut bytes = count * EVENT_BYTES;
-    while let Some(from) = next.filter(|_| rows.len() < count) {
-        let (found, start) =
-            audit_log::read_rows_before(node, page, Cursor::at(from.end), bytes as u64)?;
-        let total = found.len();
-        let earlier =
-            HistoryCursor { end: start.offset(), sent: from.sent.saturating_sub(total), ..from };
-        next = (start != Cursor::START).then_some(earlier);
-        let after = |sent| if sent < total { Some(HistoryCursor { sent, ..from }) } else { next };
-        let unsent = found.into_iter().rev().zip(1..).skip(from.sent).take(count - rows.len());
-        rows.extend(unsent.map(|(row, sent)| (row, after(sent))));
-        bytes = (2 * bytes).min(CONTROL_PART_BYTES);
+) -> Result<(Vec<HistoryRow>, Option<u64>), Failure> {
+    if let HistoryFilter::Name(owner) = filter {
+        // One further row shows whether more remain.
+        let mut rows = read_name_rows(node, page, owner, before, count + 1)?;
+        let rest = (rows.len() > count).then(|| rows.remove(0).number + 1);
+        return Ok((rows, rest));
     }
-    Ok(rows)
+
+    let log = EventLog::open(node, page)?;
+    if let HistoryFilter::Forks = filter {
+        let mut numbers = log.fork_numbers().iter().rev().filter(|number| **number < before);
+        let mut rows = Vec::new();
+        for number in numbers.by_ref().take(count) {
+            rows.extend(log.read_rows(*number..number + 1)?);
+        }
+        rows.reverse();
+        return Ok((rows, numbers.next().map(|number| number + 1)));
+    }
+
+    let numbers = match filter {
+        HistoryFilter::During(times) => log.find_numbers_during(times)?,
+        _ => log.numbers(),
+    };
+    let end = numbers.end.min(before);
+    let start = numbers.start.max(end.saturating_sub(count as u64));
+    let mut rows = log.read_rows(start..end)?;
+    if let HistoryFilter::During(times) = filter {
+        rows.retain(|row| times.contains(&row.seconds()));
+    }
+    Ok((rows, (start > numbers.start).then_some(start)))
 }
 
 /// The operation of a row, or the statements that its seal applied.
@@ -158,66 +174,24 @@ const EVENT_BYTES: usize = 300;
 const KEY_BYTES: usize = 60;
 
 /// Rows in one audit response (choice: some megabytes).
-const AUDIT_ROWS_MAX: usize = 20_000;
+const AUDIT_ROWS_MAX: u64 = 20_000;
 
-/// The audit rows after number `after`, oldest first. Each row contains a hash over the one before.
-///
-/// # Errors
-/// [`Failure`] when the log cannot be read.
-pub(crate) fn read_audit_rows(
-    node: &Node,
-    page: &Governance,
-    after: u64,
-) -> Result<(Vec<AuditRow>, bool), Failure> {
-    let mut rows: Vec<AuditRow> = Vec::new();
-    for (number, row) in (1..).zip(audit_log::read_all_rows(node, &page.page().id())?) {
-        let by = to_strings(row.signers());
-        let what = row.audited(&DisplayNames::unnamed());
-        let mut audited = AuditRow {
-            number,
-            time: row.time.map(|time| time.0),
-            cause: row.cause,
-            kind: row.kind.as_str().to_owned(),
-            id: row.id.to_string(),
-            by,
-            what,
-            chain: String::new(),
-        };
-        audited.chain = audited.chained_to(rows.last());
-        rows.push(audited);
-    }
-    rows.retain(|row| row.number > after);
-    let more = rows.len() > AUDIT_ROWS_MAX;
-    rows.truncate(AUDIT_ROWS_MAX);
-    Ok((rows, more))
+/// The audit rows of these times from the number `first` on, and the number with which the next part begins.
+fn read_audit_part(
+    log: &EventLog<'_>,
+    first: u64,
+    times: &Range<u64>,
+) -> Result<(Vec<AuditRow>, Option<u64>), Failure> {
+    let numbers = log.find_numbers_during(times)?;
+    let start = numbers.start.max(first);
+    let end = numbers.end.min(start.saturating_add(AUDIT_ROWS_MAX));
+
+    let mut rows = log.read_audit_rows(start..end)?;
+    rows.retain(|row| times.contains(&row.time.unwrap_or(0)));
+    Ok((rows, (end < numbers.end).then_some(end)))
 }
 
 /// Converts a decision about a fork for reports.
 pub(crate) fn report_fork_decision(decision: &Decision) -> SealChoice {
     SealChoice { height: decision.height, seal: decision.seal }
-}
-
-/// Whether a user or the node of this machine has made a record that the log notes with this cause.
-fn is_made_here(noted_cause: &str, is_demonstration: bool) -> bool {
-    match Cause::parse(noted_cause) {
-        // The program itself founds the demonstration.
-        Some(Cause::Founded) => !is_demonstration,
-        Some(Cause::Submitted | Cause::Sealed) => true,
-        _ => false,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_own_records_count_as_made_here() {
-        let causes = ["founded", "imported", "carried", "submitted", "sealed", "synced from z6Mk"];
-        let own = |is_demonstration| {
-            Vec::from_iter(causes.into_iter().filter(|cause| is_made_here(cause, is_demonstration)))
-        };
-        assert_eq!(own(false), ["founded", "submitted", "sealed"]);
-        assert_eq!(own(true), ["submitted", "sealed"]);
-    }
 }

@@ -84,7 +84,8 @@ fn can_substitute_new_operation(page: &Governance, proposal: &Proposal) -> bool 
             && matches!(page.state(proposal), State::Open | State::Passed | State::Defeated);
     }
 
-    // A vote would bring the whole batch of a withdrawn change of records back into the inboxes.
-    let is_given_up = proposal.sets().is_some() && page.is_abandoned(proposal);
+    // A vote would bring the whole batch of a withdrawn change back into the inboxes.
+    let is_given_up = page.is_abandoned(proposal)
+        && (proposal.sets().is_some() || agenda::batch_of(page, proposal).is_some());
     matches!(page.state(proposal), State::Open | State::Passed) && is_current && !is_given_up
 }

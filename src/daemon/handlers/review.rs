@@ -1,6 +1,6 @@
 //! Collects what voters have to know about operations, batches and petitions, as [`ChangeDetails`]s with their votes.
 //!
-//! A proposal that has ended is read from the log, by `past`. That module makes one kind of row, `FinalChange`, for the console's History,
+//! A proposal that has ended is read from the records, by `past`. That module makes one kind of row, `FinalChange`, for the console's History,
 //! for the last change of a name and for the inbox. `client::timeline::seen` stores the height that the user has seen. `undoing` follows the
 //! earlier versions of a name, to find the work that a proposal undoes.
 
@@ -83,11 +83,11 @@ pub(super) fn register(handlers: &mut Handlers) {
         count_waiting_items(cx.api, &admit_keys(viewers)?)
     });
     handlers.add(|cx, calls::ListVotedProposals { viewers }| {
-        past::list_voted_proposals(cx.api, &admit_keys(viewers)?)
+        past::voted::list_voted_proposals(cx.api, &admit_keys(viewers)?)
     });
-    handlers.add(|cx, calls::ReadTimeline { page, below, count, is_recent }| {
+    handlers.add(|cx, calls::ReadTimeline { page, below, count }| {
         let page = cx.api.select_or_fetch_page(&page)?;
-        let timeline = past::build_timeline(cx.api, &page, below, count, is_recent)?;
+        let timeline = past::build_timeline(cx.api, &page, below, count)?;
         Ok(match fits_message(&timeline) {
             true => TimelinePayload::Data(timeline),
             false => TimelinePayload::Sentences(timeline.described()),
@@ -475,7 +475,8 @@ impl<'a> ChangeDescriber<'a> {
         change.votes = votes::report_votes(self, &open, viewers);
         if open.iter().all(|proposal| self.page.is_withdrawn_by_author(proposal)) {
             let ballot = open.first().and_then(|proposal| proposal.author_vote());
-            change.withdrawal = ballot.map(|cast| votes::classify_withdrawal(&cast.ballot));
+            change.withdrawal =
+                ballot.map(|cast| votes::classify_withdrawal(&cast.ballot.reason()));
         }
 
         let item = AgendaItem::find(self.page, &id);

@@ -29,6 +29,7 @@ use djdns_node::{
     LoadMode, Node,
     env::Environment,
     install_snapshot::AdoptRefusal,
+    log::events::EventLog,
     log::{
         replay,
         replay::{Check, PageLog, WholeRefusal},
@@ -206,7 +207,8 @@ fn statements_of_a_peer_are_taken_in_any_order() {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    let rows = crate::handlers::audit_log::read_all_rows(&again.node, &id).unwrap();
+    let log = EventLog::open(&again.node, id).unwrap();
+    let rows = log.read_rows(log.numbers()).unwrap();
     assert!(rows[1].cause.starts_with("synced from z6Mk"), "{}", rows[1].cause);
 }
 
@@ -242,7 +244,7 @@ fn evidence_comes_in(answers: usize) {
             assert_eq!(home.node.stored(&id, &one.id()).as_deref(), Some(one.bytes()));
         }
     }
-    assert!(crate::handlers::audit_log::read_all_rows(&again.node, &id).is_ok());
+    assert!(EventLog::open(&again.node, id).is_ok());
 }
 
 /// N6 accepts: a participant's statement of a page that is held.

@@ -6,13 +6,8 @@ use djdns_api::{failure::Failure, trust::HistoryGap};
 use djdns_base::id::Id;
 use djdns_governance::{known_seal::KnownSeal, seal::SealRecord, snapshot::Snapshot};
 use djdns_page::{bundle, trie::Trie};
-use djdns_store::Cursor;
 
-use crate::{
-    Node,
-    log::{rewrite::height_after_record, snapshot::PartialSnapshot},
-    sentence,
-};
+use crate::{Node, log::snapshot::PartialSnapshot};
 
 /// The holes of a log, and what its snapshots show of the skipped seals.
 #[derive(Default)]
@@ -37,25 +32,23 @@ impl LogHoles {
             return Ok(holes);
         }
 
-        let mut height = 0;
-        let mut has_replayed = false;
-        let mut download = PartialSnapshot::default();
-        let read = node.store.read(page, Cursor::START, &mut |record| {
-            if record.kind == bundle::PASSAGE {
-                // The log was replayed when the page was loaded, so its passages are valid.
-                let _ = download.take_passage(&record.bytes);
-            }
-            let Some(next) = height_after_record(&record) else { return };
+        let records = node.records(page)?;
+        for snapshot in records.snapshots() {
+            let snapshot = snapshot?;
+            let mut download = PartialSnapshot::default();
+            node.read_snapshot(page, &snapshot, &mut |record| {
+                if record.kind == bundle::PASSAGE {
+                    // The log was replayed when the page was loaded, so its passages are valid.
+                    let _ = download.take_passage(&record.bytes);
+                }
+            })?;
 
-            if record.kind != bundle::JUMP {
-                has_replayed = true;
-                height = next;
-            } else if let Some(top) = holes.add_passage(&download.passage) {
-                holes.list.push(HistoryGap { above: height, top, follows_replay: has_replayed });
-                height = top.height;
+            if let Some(top) = holes.add_passage(&download.passage) {
+                let follows_replay = records.seals(snapshot.height).next().transpose()?.is_some();
+                holes.list.push(HistoryGap { above: snapshot.arrival.height, top, follows_replay });
             }
-        });
-        read.map_err(sentence)?;
+        }
+        holes.list.reverse();
         Ok(holes)
     }
 

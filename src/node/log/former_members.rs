@@ -1,17 +1,15 @@
-//! Reads the last presence of people who have left a page from its log, so that their names and machines are still known.
+//! Finds the last presence of people who have left a page, so that their names and machines are still known.
 
 use std::collections::BTreeMap;
 
-use djdns_base::{id::Kind, key::PublicKey};
+use djdns_api::failure::Failure;
+use djdns_base::key::PublicKey;
 use djdns_governance::{
     Governance, operation::RosterChange, presence::Presence, statement::Statement,
 };
-use djdns_store::Cursor;
 
 use crate::{Node, state::FormerMember};
 
-/// The largest page whose log is read for this, in entries (choice: a command without a daemon reads the log each time).
-const ENTRIES_MAX: usize = 10_000;
 /// The most names for one page (choice: decades of a club).
 const NAMES_MAX: usize = 64;
 /// The most people who are named as left out of a renewal (choice: a report stays within milliseconds).
@@ -49,7 +47,7 @@ impl Node {
         keys.filter(is_left_out).take(LEFT_OUT_MAX).map(member).collect()
     }
 
-    /// Reads the log once for each roster.
+    /// Looks them up once for each roster.
     fn removed_members(&self, page: &Governance) -> Vec<FormerMember> {
         let id = page.page().id();
         let roster = page.page().roster_version();
@@ -58,13 +56,19 @@ impl Node {
             return members;
         }
 
-        let members = self.read_former_members(page);
-        self.lock_state()
-            .update_page(&id, |held| held.former_members = Some((roster, members.clone())));
+        let mut members = self.list_removed_keys(page);
+        match self.add_last_presences(page, &mut members) {
+            Ok(()) => {
+                let known = Some((roster, members.clone()));
+                self.lock_state().update_page(&id, |held| held.former_members = known);
+            }
+            // These people then appear as their keys.
+            Err(error) => tracing::debug!(page = %id, "cannot read former members: {error}"),
+        }
         members
     }
 
-    fn read_former_members(&self, page: &Governance) -> Vec<FormerMember> {
+    fn list_removed_keys(&self, page: &Governance) -> Vec<FormerMember> {
         let removed = self.roster_changes(page).filter_map(|sealed| match sealed.change {
             RosterChange::Remove(key) => Some((PublicKey::admit(key).ok()?, sealed.height)),
             _ => None,
@@ -77,21 +81,26 @@ impl Node {
                 members.entry(key.raw()).or_insert(member);
             }
         }
+        members.into_values().collect()
+    }
 
-        if !members.is_empty() && page.page().entry_count() <= ENTRIES_MAX {
-            // Without a readable log, these people appear as their keys.
-            let _ = self.store.read(&page.page().id(), Cursor::START, &mut |record| {
-                if Kind::from_tag(record.kind) == Some(Kind::Presence)
-                    && let Ok(statement) = Statement::reopen(&record.bytes)
-                    && let Some(presence) = statement.as_presence()
-                    && let Some(member) = members.get_mut(&presence.participant)
-                {
-                    member.name = presence.name().map(str::to_owned);
-                    member.machines = presence.machines();
-                }
-            });
+    fn add_last_presences(
+        &self,
+        page: &Governance,
+        members: &mut [FormerMember],
+    ) -> Result<(), Failure> {
+        if members.is_empty() {
+            return Ok(());
         }
 
-        members.into_values().collect()
+        let records = self.records(&page.page().id())?;
+        for member in members {
+            let last = records.presences_of(&member.key).next().transpose()?;
+            if let Some(presence) = last.as_ref().and_then(|last| last.statement.as_presence()) {
+                member.name = presence.name().map(str::to_owned);
+                member.machines = presence.machines();
+            }
+        }
+        Ok(())
     }
 }

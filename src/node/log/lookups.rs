@@ -6,9 +6,8 @@ use std::collections::BTreeMap;
 
 use djdns_base::id::Id;
 use djdns_page::{entry::RecordSets, name::Owner};
-use djdns_store::Cursor;
 
-use crate::limits::{LOG_CACHED_STARTS_MAX, LOG_CACHED_VERSIONS_BYTES_MAX};
+use crate::limits::LOG_CACHED_VERSIONS_BYTES_MAX;
 
 /// A page and the id of its log. A log only grows, and a log that replaces it has another id.
 pub(super) type LogKey = (Id, u64);
@@ -20,25 +19,12 @@ const RECORD_BYTES: usize = 32;
 /// Results of reading logs. A full cache is emptied.
 #[derive(Default)]
 pub(crate) struct LogLookupCache {
-    /// For each log, a position before which it has no statement and no seal.
-    starts: BTreeMap<LogKey, Cursor>,
     /// The records of versions that no operation of the log wrote.
     versions: BTreeMap<(LogKey, Owner, Id), RecordSets>,
     version_bytes: usize,
 }
 
 impl LogLookupCache {
-    pub(super) fn statements_start(&self, log: LogKey) -> Option<Cursor> {
-        self.starts.get(&log).copied()
-    }
-
-    pub(super) fn cache_statements_start(&mut self, log: LogKey, start: Cursor) {
-        if self.starts.len() >= LOG_CACHED_STARTS_MAX {
-            self.starts.clear();
-        }
-        self.starts.insert(log, start);
-    }
-
     pub(super) fn entry_version(
         &self,
         log: LogKey,

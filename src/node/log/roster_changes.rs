@@ -13,7 +13,7 @@ use crate::{Node, limits::REVIEW_ROSTER_STEPS_MAX};
 pub struct SealedRosterChange {
     pub id: Id,
     pub change: RosterChange,
-    /// The height of the seal, if it is remembered.
+    /// The height of the seal, unless it lies in a hole of the log.
     pub height: Option<u64>,
 }
 
@@ -24,7 +24,8 @@ impl Node {
         let read = move || {
             let statement = self.stored_statement(&page.page().id(), &version)?;
             let Change::SetRoster(set) = &statement.as_operation()?.change else { return None };
-            let height = match page.outcome(&version) {
+            let recorded = || self.records(&page.page().id()).ok()?.outcome(&version).ok()?;
+            let height = match page.outcome(&version).or_else(recorded) {
                 Some(Outcome::Sealed(height)) => Some(height),
                 _ => None,
             };

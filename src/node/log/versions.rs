@@ -3,18 +3,22 @@
 //! An operation names the version that it replaces (G3): an earlier operation, which is in the log, or an entry
 //! of the founding or of a snapshot.
 
-use std::collections::{BTreeMap, HashMap};
+use std::{
+    collections::{BTreeMap, HashMap},
+    ops::ControlFlow,
+};
 
 use djdns_api::{change::EntryChange, failure::Failure};
 use djdns_base::{
     id::{Id, Kind},
-    util::{mutex::lock, sort::CompactSort},
+    util::mutex::lock,
 };
 use djdns_governance::{
     operation::{Change, Operation, Register},
     seal::SealRecord,
     statement::Statement,
 };
+use djdns_history::SnapshotEntry;
 use djdns_page::{
     Page, bundle,
     entry::{Entry, RecordSets},
@@ -23,15 +27,17 @@ use djdns_page::{
 };
 use djdns_store::{Cursor, Record};
 
-use crate::{Node, limits::LOG_LOOKUP_BYTES, log::snapshot::decode_leaves, sentence};
+use super::{
+    rewrite::{decode_seal_record, height_after_record},
+    snapshot::decode_leaves,
+};
+use crate::{Node, sentence};
 
-/// The operations and batches in a page's log, with the entries that they replaced.
+/// Some operations and batches of a page's log, with the entries that they replaced.
 pub struct EntryVersionLog {
     page: Id,
     name: Name,
     statements: HashMap<Id, Statement>,
-    /// The operations that took effect with a seal, and its height.
-    sealed: HashMap<Id, u64>,
     /// Entries of the founding and of snapshots, by the owner's wire form. Only owners that an operation
     /// changes.
     entries: HashMap<Box<[u8]>, Vec<Entry>>,
@@ -74,59 +80,104 @@ impl Node {
         self.lock_state().pages.get(&page.id())?.below.clone()
     }
 
-    /// A position in a page's log before which there is no statement and no seal, only the founding or snapshots.
-    ///
-    /// # Errors
-    /// [`Failure`] when the log cannot be read.
-    pub fn statements_start(&self, page: &Id) -> Result<Cursor, Failure> {
-        let log = (*page, self.store.log_id(page).map_err(sentence)?);
-        let cached = lock(&self.log_lookups).statements_start(log);
-        if let Some(start) = cached {
-            return Ok(start);
-        }
-        let mut start = Cursor::START;
-        while let Some((records, next)) = self.store.read_change(page, start).map_err(sentence)?
-            && !has_statement(&records)
-        {
-            start = next;
-        }
-        lock(&self.log_lookups).cache_statements_start(log, start);
-        Ok(start)
-    }
-
     /// A statement in the log of a page, found by the index.
     pub fn stored_statement(&self, page: &Id, id: &Id) -> Option<Statement> {
         Statement::reopen(&self.store.find_in(page, id).ok()??.bytes).ok()
     }
-}
 
-fn has_statement(records: &[Record]) -> bool {
-    records.iter().any(|record| Kind::from_tag(record.kind).is_some_and(Kind::is_said))
-}
+    /// A seal in the log of a page, found by the index.
+    pub fn stored_seal(&self, page: &Id, id: &Id) -> Option<SealRecord> {
+        decode_seal_record(&self.store.find_in(page, id).ok()??)
+    }
 
-impl EntryVersionLog {
-    /// Reads the log of a page.
+    /// The names of a page's founding or snapshots whose records match.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
-    pub fn read(node: &Node, page: &Page) -> Result<EntryVersionLog, Failure> {
-        let mut versions = EntryVersionLog::new(page);
-        let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
-            versions.add_statement_record(record.kind, &record.bytes);
-        });
-        read.map_err(sentence)?;
-        // The entries of a large page would fill the memory: a second reading keeps those that matter.
-        if !versions.entries.is_empty() {
-            let read = node.store.read(&page.id(), Cursor::START, &mut |record| {
-                versions.add_entries_record(record.kind, &record.bytes);
-            });
-            read.map_err(sentence)?;
-        }
-        Ok(versions)
+    pub fn find_initial_owners(
+        &self,
+        page: &Page,
+        matches: &dyn Fn(&RecordSets) -> bool,
+    ) -> Result<Vec<Owner>, Failure> {
+        let mut owners = Vec::new();
+        let mut visit = |bytes: &[u8]| {
+            let entry = Entry::decode(bytes, page.name()).into_iter();
+            owners.extend(entry.filter(|entry| matches(&entry.sets)).map(|entry| entry.owner));
+        };
+        let end = self.read_first_entries(&page.id(), &mut visit)?;
+        self.read_snapshot_entries(&page.id(), end, &mut visit)?;
+        Ok(owners)
     }
 
-    /// Reads only these operations and batches, and the versions that they replaced. [`EntryVersionLog::sealed_height`] may know
-    /// nothing then.
+    /// Reads the encoded entries that a log begins with: the founding, or the first snapshot. Returns where they end.
+    fn read_first_entries(
+        &self,
+        page: &Id,
+        visit: &mut dyn FnMut(&[u8]),
+    ) -> Result<Cursor, Failure> {
+        let mut end = Cursor::at(u64::MAX);
+        let read = self.store.read_range(page, Cursor::START..end, &mut |change, _, record| {
+            if Kind::from_tag(record.kind).is_some_and(|kind| kind.is_said() || kind == Kind::Seal)
+            {
+                end = change;
+                return ControlFlow::Break(());
+            }
+            visit_entries(&record, visit);
+            ControlFlow::Continue(())
+        });
+        read.map_err(sentence)?;
+        Ok(end)
+    }
+
+    /// Reads the encoded entries of the snapshots that end at a position or later.
+    fn read_snapshot_entries(
+        &self,
+        page: &Id,
+        from: Cursor,
+        visit: &mut dyn FnMut(&[u8]),
+    ) -> Result<(), Failure> {
+        let records = self.records(page)?;
+        for snapshot in records.snapshots() {
+            let snapshot = snapshot?;
+            if snapshot.arrival.position >= from.offset() {
+                self.read_snapshot(page, &snapshot, &mut |record| visit_entries(record, visit))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads the records of a snapshot. Some earlier records may come first.
+    pub(crate) fn read_snapshot(
+        &self,
+        page: &Id,
+        snapshot: &SnapshotEntry,
+        visit: &mut dyn FnMut(&Record),
+    ) -> Result<(), Failure> {
+        let changes = Cursor::at(snapshot.start)..Cursor::at(snapshot.arrival.position + 1);
+        let read = self.store.read_range(page, changes, &mut |_, _, record| {
+            if record.kind == bundle::JUMP && height_after_record(&record) == Some(snapshot.height)
+            {
+                return ControlFlow::Break(());
+            }
+            visit(&record);
+            ControlFlow::Continue(())
+        });
+        read.map_err(sentence)
+    }
+}
+
+fn visit_entries(record: &Record, visit: &mut dyn FnMut(&[u8])) {
+    if record.kind == bundle::ENTRIES {
+        // The log was replayed when the page was loaded, so its entries are valid.
+        let _ = bundle::visit_entries(&record.bytes, visit);
+        return;
+    }
+    let leaves = decode_leaves(record.kind, &record.bytes);
+    leaves.iter().filter_map(|(_, value)| Page::entry_of(&value.0)).for_each(visit);
+}
+
+impl EntryVersionLog {
+    /// Reads these operations and batches, and the versions that they replaced.
     ///
     /// # Errors
     /// [`Failure`] when the log cannot be read.
@@ -135,11 +186,8 @@ impl EntryVersionLog {
         page: &Page,
         ids: &[Id],
     ) -> Result<EntryVersionLog, Failure> {
-        if ids.len() as u64 * LOG_LOOKUP_BYTES >= node.store.bytes(&page.id()).unwrap_or(0) {
-            return EntryVersionLog::read(node, page);
-        }
         let mut versions = EntryVersionLog::new(page);
-        let log = (page.id(), node.store.log_id(&page.id()).map_err(sentence)?);
+        let log = (page.id(), node.log_id(&page.id())?);
         let below = node.page_before_last_seals(page);
         let mut stored: Vec<(Owner, Id)> = Vec::new();
         for id in ids {
@@ -158,14 +206,11 @@ impl EntryVersionLog {
         if stored.is_empty() {
             return Ok(versions);
         }
-        let rest = versions.read_first_entries(node)?;
+        let end = node.read_first_entries(&page.id(), &mut |entry| versions.add_entry(entry))?;
         // Only a later snapshot can have the other versions.
         if stored.iter().any(|(owner, version)| versions.initial_records(owner, *version).is_none())
         {
-            let read = node.store.read(&page.id(), rest, &mut |record| {
-                versions.add_entries_record(record.kind, &record.bytes);
-            });
-            read.map_err(sentence)?;
+            node.read_snapshot_entries(&page.id(), end, &mut |entry| versions.add_entry(entry))?;
         }
         for (owner, version) in stored {
             if let Some(sets) = versions.initial_records(&owner, version) {
@@ -176,17 +221,12 @@ impl EntryVersionLog {
     }
 
     fn new(page: &Page) -> EntryVersionLog {
-        let statements = Default::default();
-        let sealed = Default::default();
-        let entries = Default::default();
-        let cached = Default::default();
         EntryVersionLog {
             page: page.id(),
             name: page.name().clone(),
-            statements,
-            sealed,
-            entries,
-            cached,
+            statements: HashMap::new(),
+            entries: HashMap::new(),
+            cached: BTreeMap::new(),
         }
     }
 
@@ -216,69 +256,10 @@ impl EntryVersionLog {
         }
     }
 
-    /// Reads the entries that the log begins with: the founding, or the first snapshot. Returns where they end.
-    fn read_first_entries(&mut self, node: &Node) -> Result<Cursor, Failure> {
-        let mut cursor = Cursor::START;
-        while let Some((records, next)) =
-            node.store.read_change(&self.page, cursor).map_err(sentence)?
-        {
-            records.iter().for_each(|record| self.add_entries_record(record.kind, &record.bytes));
-            cursor = next;
-            if has_statement(&records) {
-                break;
-            }
-        }
-        Ok(cursor)
-    }
-
-    fn add_statement_record(&mut self, kind: u8, bytes: &[u8]) {
-        match Kind::from_tag(kind) {
-            Some(Kind::Operation | Kind::Batch) => {
-                let Ok(statement) = Statement::reopen(bytes) else { return };
-                let register =
-                    statement.as_operation().map(|operation| operation.change.register());
-                if let Some(Register::Entry(owner)) = register {
-                    self.entries.entry(owner.wire().into()).or_default();
-                }
-                self.statements.insert(statement.id(), statement);
-            }
-            Some(Kind::Seal) => {
-                let Ok(SealRecord { seal, contents, .. }) = SealRecord::decode(bytes) else {
-                    return;
-                };
-                self.sealed.extend(contents.operations.iter().map(|id| (*id, seal.height)));
-            }
-            _ => {}
-        }
-    }
-
-    fn add_entries_record(&mut self, kind: u8, bytes: &[u8]) {
-        match kind {
-            bundle::ENTRIES => {
-                let entries = bundle::read_entries(bytes).unwrap_or_default();
-                entries.iter().for_each(|entry| self.add_entry(&entry.0));
-            }
-            bundle::LEAVES | bundle::PART => {
-                let leaves = decode_leaves(kind, bytes);
-                let entries = leaves.iter().filter_map(|(_, value)| Page::entry_of(&value.0));
-                entries.for_each(|entry| self.add_entry(entry));
-            }
-            _ => {}
-        }
-    }
-
     fn add_entry(&mut self, bytes: &[u8]) {
         let wanted = Entry::owner_wire(bytes).and_then(|owner| self.entries.get_mut(owner));
         let Some(wanted) = wanted else { return };
         wanted.extend(Entry::decode(bytes, &self.name));
-    }
-
-    /// The ids of operations and batches that start with these hexadecimal digits.
-    pub fn ids_with_prefix(&self, prefix: &str) -> Vec<Id> {
-        let ids = self.statements.keys().filter(|id| id.has_hex_prefix(prefix));
-        let mut ids: Vec<Id> = ids.copied().collect();
-        ids.sort_compact();
-        ids
     }
 
     /// An operation or a batch.
@@ -289,11 +270,6 @@ impl EntryVersionLog {
     /// An operation.
     pub fn operation(&self, id: &Id) -> Option<&Operation> {
         self.statement(id)?.as_operation()
-    }
-
-    /// The height of the seal that applied an operation.
-    pub fn sealed_height(&self, id: &Id) -> Option<u64> {
-        self.sealed.get(id).copied()
     }
 
     /// The change that an operation makes to an entry; `None` for other operations.

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use djdns_api::{error::increment::IncrementError, failure::Failure, increment::SealedChanges};
 use djdns_governance::{Governance, operation::Register, seal::SealRecord, statement::Statement};
-use djdns_store::Cursor;
 
-use crate::{Node, log::rewrite::decode_seal_record, sentence};
+use crate::Node;
 
 /// The changed names that a report lists (choice: one line).
 const NAMES_MAX: usize = 3;
@@ -22,19 +21,16 @@ pub(super) fn read_seals_above(
         return Ok(Vec::new());
     }
 
-    let mut records: Vec<SealRecord> = Vec::new();
-    let read = node.store.read(&page.page().id(), Cursor::START, &mut |record| {
-        let is_wanted = |found: &SealRecord| (since + 1..=height).contains(&found.seal.height);
-        records.extend(decode_seal_record(&record).filter(is_wanted));
-    });
-    read.map_err(sentence)?;
-
     // A snapshot leaves a hole in the log. Only the seals above the last hole are of use.
+    let id = page.page().id();
+    let history = node.records(&id)?;
+    let mut records = Vec::new();
     let mut lowest = height;
-    for record in records.iter().rev() {
-        if record.seal.height != lowest {
-            break;
-        }
+    while lowest > since
+        && let Some(entry) = history.seal(lowest)?
+        && let Some(record) = node.stored_seal(&id, &entry.id)
+    {
+        records.push(record);
         lowest -= 1;
     }
     if lowest > since {
@@ -45,7 +41,7 @@ pub(super) fn read_seals_above(
     // A reader has to have a statement that the log lacks, or it refuses the seal.
     let logged = node.statement_lookup(page);
     let mut seals = Vec::new();
-    for record in records {
+    for record in records.into_iter().rev() {
         let listed: Vec<Statement> = record.contents.ids().filter_map(&logged).collect();
         seals.push((record, listed));
     }

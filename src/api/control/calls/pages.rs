@@ -1,6 +1,6 @@
 //! The calls that read, add, follow and remove pages.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, ops::Range};
 
 use djdns_base::{
     id::Id,
@@ -37,8 +37,8 @@ declare_calls! {
     ListOfferedPages { keys: Vec<(RawKey, Signature)> } -> Vec<OfferedPage>;
     /// A part of a page's history, newest first.
     ReadHistory { page: String, query: HistoryQuery } -> HistoryRows;
-    /// The rows of a page's audit log after number `after`, oldest first, and whether more follow.
-    ReadAuditLog { page: String, after: u64 } -> (Vec<AuditRow>, bool);
+    /// The rows of a page's audit log from the number `first` on that were stored at these times, oldest first, and where the next part begins.
+    ReadAuditLog { page: String, first: u64, times: Range<u64> } -> (Vec<AuditRow>, Option<u64>);
     /// The number of statements and seals in a page's log that were made on this machine.
     CountOwnStatements { page: String } -> usize;
     /// Checks the checksums and the state root of a page's log. With `full` also every entry and signature.

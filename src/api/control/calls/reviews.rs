@@ -16,8 +16,8 @@ declare_calls! {
     ReviewBatch { page: String, batch: Id, from: usize, count: usize } -> (ReviewPayload, usize);
     /// The open and the recently ended proposals that these keys have voted on.
     ListVotedProposals { viewers: Vec<RawKey> } -> Vec<VotedProposals>;
-    /// About `count` final changes below a height, newest first. `is_recent` reads only the end of the log.
-    ReadTimeline { page: String, below: Option<u64>, count: usize, is_recent: bool } -> TimelinePayload;
+    /// About `count` final changes below a height, newest first.
+    ReadTimeline { page: String, below: Option<u64>, count: usize } -> TimelinePayload;
     /// Counts the proposals, batches and petitions that wait for these keys.
     CountWaiting { viewers: Vec<RawKey> } -> usize;
     /// The change that a petition in a page's inbox requests, or why it is unknown (G13).

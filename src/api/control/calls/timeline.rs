@@ -22,7 +22,8 @@ declare_calls! {
     /// One proposal with its votes, in any state.
     ReadProposalCard { page: Id, id: Id } -> Box<ProposalCard>;
     /// The proposals that these events of a page's history are about. The events come newest first.
-    ReadEventCards { page: String, events: Vec<Id> } -> EventCards;
+    /// With `name`, they show only the changes of that name and of the names below it.
+    ReadEventCards { page: String, events: Vec<Id>, name: Option<Owner> } -> EventCards;
     /// The final changes that these keys have not seen, up to about `count` for each page.
     ListUnseenChanges { keys: Vec<PublicKey>, seen: Vec<SeenHeight>, count: usize } -> Vec<UnseenChanges<ChangeDetails>>;
     /// The work of other people, and of her other machines, that a file or a folder of this author would undo.

@@ -1,5 +1,7 @@
 //! Finds the change to undo for a version of a site, as `djdns site versions` lists it (W1).
 
+use std::collections::BTreeSet;
+
 use djdns_api::{
     change::{EntryChange, OperationSubject},
     effect::AppliedChanges,
@@ -7,8 +9,9 @@ use djdns_api::{
     report::effect::ChangedEntry,
     text::change::full_name,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::sort::CompactSort};
 use djdns_governance::{Governance, history::Outcome, operation::Register};
+use djdns_history::Records;
 use djdns_node::{Node, log::versions::EntryVersionLog};
 use djdns_page::{entry::RecordSets, record::RecordType};
 
@@ -22,25 +25,43 @@ pub(super) enum SiteVersionMatch {
 /// `None` if the log has no version whose id starts with `prefix`.
 pub(super) fn find_by_prefix(
     node: &Node,
+    records: &Records<'_>,
     page: &Governance,
     prefix: &str,
 ) -> Result<Option<SiteVersionMatch>, Failure> {
-    let versions = EntryVersionLog::read(node, page.page())?;
     let is_meant =
         |sets: &RecordSets| sets.site_record().is_some_and(|site| site.root.has_hex_prefix(prefix));
+
+    let mut owners = BTreeSet::new();
+    for row in records.with_site_root(prefix) {
+        let (_, operation) = row?;
+        let record = records.proposal(&operation)?;
+        owners.extend(record.and_then(|record| Some(record.change()?.register())));
+    }
+    if owners.is_empty() {
+        let initial = node.find_initial_owners(page.page(), &is_meant)?;
+        owners.extend(initial.into_iter().map(Register::Entry));
+    }
+
+    let mut ids = Vec::new();
+    for record in owners.iter().flat_map(|register| records.on_register(register)) {
+        ids.push(record?.id());
+    }
+    ids.sort_compact();
+    let versions = EntryVersionLog::read_for_operations(node, page.page(), &ids)?;
 
     // The operations that have published or replaced the version.
     let mut applied: Vec<(Id, EntryChange)> = Vec::new();
     let mut proposed = None;
-    for id in versions.ids_with_prefix("") {
+    for id in ids {
         let Some(change) = versions.entry_change(&id) else { continue };
         if is_meant(change.known_before()) == is_meant(&change.after) {
             continue;
         }
 
-        let is_sealed = matches!(page.outcome(&id), Some(Outcome::Sealed(_)));
+        let is_sealed = matches!(records.outcome(&id)?, Some(Outcome::Sealed(_)));
         let is_ratified = page.chain(&Register::Entry(change.owner.clone())).contains(&id);
-        if is_sealed || is_ratified || versions.sealed_height(&id).is_some() {
+        if is_sealed || is_ratified {
             applied.push((id, change));
         } else if is_meant(&change.after) {
             proposed = Some(id);

@@ -36,8 +36,8 @@ pub(super) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::ReadProposalCard { page, id }| {
         Ok(Box::new(proposal::card(cx.api, &cx.node.select(&page.to_string())?, id)?))
     });
-    handlers.add(|cx, calls::ReadEventCards { page, events: ids }| {
-        events::build_proposal_cards(cx.api, &cx.node.select(&page)?, &ids)
+    handlers.add(|cx, calls::ReadEventCards { page, events: ids, name }| {
+        events::build_proposal_cards(cx.api, &cx.node.select(&page)?, &ids, name.as_ref())
     });
     handlers.add(|cx, calls::ListUnseenChanges { keys, seen, count }| {
         unseen::list_unseen_changes(cx.api, &keys, &seen, count)

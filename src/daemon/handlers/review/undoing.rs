@@ -17,26 +17,14 @@
 //! because the result is a new version. Neither is anything found if this machine can no longer get the earlier version of a site, or beyond
 //! the `UNDONE_` limits.
 
-use std::{
-    cell::LazyCell,
-    collections::{BTreeMap, HashMap},
-};
-
-use djdns_api::{
-    change::UndoneWork, failure::Failure, report::history::Cause, timeline::ProposedEntry,
-};
+use djdns_api::{change::UndoneWork, failure::Failure, timeline::ProposedEntry};
 use djdns_base::{
-    id::{Id, Kind},
+    id::Id,
     key::{PublicKey, RawKey},
 };
-use djdns_governance::{Governance, operation::Change, owners, statement::Statement};
-use djdns_node::{
-    Node,
-    log::{
-        replay::{NOTE, Note},
-        versions::EntryVersionLog,
-    },
-};
+use djdns_governance::{Governance, operation::Change, owners};
+use djdns_history::Records;
+use djdns_node::{Node, log::versions::EntryVersionLog};
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
     entry::{Rdata, RecordSet, RecordSets},
@@ -44,11 +32,10 @@ use djdns_page::{
     origin_version,
     record::RecordType,
 };
-use djdns_store::Cursor;
 
 use crate::{
     handlers::{Api, hooks::EarlierChange},
-    limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_REQUEST_BYTES, UNDONE_STEPS_MAX},
+    limits::{UNDONE_GENESIS_NAMES_MAX, UNDONE_NAMES_MAX, UNDONE_STEPS_MAX},
 };
 
 /// An open proposal, a request, or a file that is about to be proposed.
@@ -69,11 +56,15 @@ pub(super) fn find_undone_work(
     page: &Governance,
     proposals: &[CandidateChange],
 ) -> Result<Vec<Vec<UndoneWork>>, Failure> {
-    let mut chains = build_change_chains(api.node, page, proposals);
+    let mut found = vec![Vec::new(); proposals.len()];
+    if proposals.iter().all(|proposed| proposed.entries.is_empty()) {
+        return Ok(found);
+    }
+
+    let records = api.node.records(&page.page().id())?;
+    let mut chains = build_change_chains(api.node, &records, page, proposals)?;
     fill_oldest_records(api.node, page, &mut chains)?;
 
-    let requesters = LazyCell::new(|| read_cited_requesters(api.node, page));
-    let mut found = vec![Vec::new(); proposals.len()];
     for EntryChangeChain { proposal, entry, changes, is_owned, own_elsewhere } in &chains {
         let proposed = &proposals[*proposal];
         let counts_removals = proposed.is_file && !is_renamed(proposed, entry, &changes[0].after);
@@ -83,13 +74,14 @@ pub(super) fn find_undone_work(
             .features()
             .flat_map(|feature| feature.find_reverted_files(api, changes, entry))
             .collect();
-        let records = find_undone_changes(changes, &entry.sets, counts_removals);
-        undone.extend(records.into_iter().map(|nth| (nth, Vec::new())));
+        let restored = find_undone_changes(changes, &entry.sets, counts_removals);
+        undone.extend(restored.into_iter().map(|nth| (nth, Vec::new())));
 
         for (nth, files) in undone {
             // A member who grants a request is its author, but the work is the requester's.
             let EarlierChange { id, author, .. } = &changes[nth];
-            let maker = requesters.get(&(*id, *author)).unwrap_or(author);
+            let requester = records.proposal(id)?.and_then(|record| record.requester());
+            let maker = requester.unwrap_or(*author);
             let is_of_others = !is_owned && !proposed.people.contains(&maker.raw());
             if is_of_others || own_elsewhere.contains(id) {
                 record_undone_work(&mut found[*proposal], *author, &entry.owner, files);
@@ -128,41 +120,15 @@ struct EntryChangeChain<'a> {
     own_elsewhere: Vec<Id>,
 }
 
-/// Tells the statements that were signed on this machine from those that came from peers or files.
-struct LocalStatements<'a> {
-    node: &'a Node,
-    page: Id,
-    /// The result for each change of the log that was read. All operations of a batch share one.
-    by_position: BTreeMap<Cursor, bool>,
-}
-
-impl LocalStatements<'_> {
-    fn contains(&mut self, statement: &Id) -> bool {
-        let store = &self.node.store;
-        let Some(position) = store.find_change_position(&self.page, statement) else {
-            return false;
-        };
-
-        *self.by_position.entry(position).or_insert_with(|| {
-            let Ok(Some((records, _))) = store.read_change(&self.page, position) else {
-                return false;
-            };
-            let before = records.iter().take_while(|record| record.id != *statement);
-            let note = before.filter(|record| record.kind == NOTE).last();
-            note.and_then(|note| Note::read(&note.bytes)?.cause()) == Some(Cause::Submitted)
-        })
-    }
-}
-
 /// The chains in which another person or another machine may have had a part.
 fn build_change_chains<'a>(
     node: &Node,
+    records: &Records<'_>,
     page: &Governance,
     proposals: &'a [CandidateChange],
-) -> Vec<EntryChangeChain<'a>> {
+) -> Result<Vec<EntryChangeChain<'a>>, Failure> {
     let mut chains = Vec::new();
     let mut searched = 0;
-    let mut local = LocalStatements { node, page: page.page().id(), by_position: BTreeMap::new() };
     for (proposal, proposed) in proposals.iter().enumerate() {
         let is_own = |key: &PublicKey| proposed.people.contains(&key.raw());
         for (entry, version) in &proposed.entries {
@@ -178,21 +144,25 @@ fn build_change_chains<'a>(
                 continue;
             }
             if searched == UNDONE_NAMES_MAX {
-                return chains;
+                return Ok(chains);
             }
             searched += 1;
 
             let changes = earlier_changes(node, page, *version);
             let own = changes.iter().filter(|change| proposed.is_local && is_own(&change.author));
-            let own_elsewhere: Vec<Id> =
-                own.map(|change| change.id).filter(|id| !local.contains(id)).collect();
+            let mut own_elsewhere = Vec::new();
+            for change in own {
+                if !records.arrival(&change.id)?.is_some_and(|arrival| arrival.is_local) {
+                    own_elsewhere.push(change.id);
+                }
+            }
             let has_others = !is_owned && changes.iter().any(|change| !is_own(&change.author));
             if has_others || !own_elsewhere.is_empty() {
                 chains.push(EntryChangeChain { proposal, entry, changes, is_owned, own_elsewhere });
             }
         }
     }
-    chains
+    Ok(chains)
 }
 
 /// The newest changes up to a version, newest first. The earlier records of the oldest change are not filled in.
@@ -284,29 +254,4 @@ fn find_undone_changes(
 
 fn rdata_of_type(sets: &[RecordSet], rtype: RecordType) -> Option<&[Rdata]> {
     find_record_set(sets, rtype).map(|set| &set.rdata[..])
-}
-
-/// The requester whom a voter has cited for an operation, by operation and voter. Only the log has the ballots.
-fn read_cited_requesters(node: &Node, page: &Governance) -> HashMap<(Id, PublicKey), PublicKey> {
-    let id = page.page().id();
-    let end = node.store.bytes(&id).unwrap_or(0);
-    let start = node.statements_start(&id).map_or(end, Cursor::offset);
-
-    let mut requesters = HashMap::new();
-    let bytes = UNDONE_REQUEST_BYTES.min(end.saturating_sub(start));
-    let read = node.store.read_before(&id, Cursor::at(end), bytes, &mut |record| {
-        if Kind::from_tag(record.kind) == Some(Kind::Ballot)
-            && let Ok(statement) = Statement::reopen(&record.bytes)
-            && let Some(ballot) = statement.as_ballot()
-            && let Some(citation) = statement.reason().marks.citation
-        {
-            for (operation, _) in &ballot.rows {
-                requesters.insert((*operation, statement.author()), citation.requester);
-            }
-        }
-    });
-    if let Err(error) = read {
-        tracing::debug!(page = %id, "cannot read who requested the recent changes: {error}");
-    }
-    requesters
 }

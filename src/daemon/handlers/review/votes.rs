@@ -13,7 +13,7 @@ use djdns_governance::{
     ballot::Choice,
     limits::{BASIS_POINTS, LARGE_PAGE_MEMBERS},
     operation::Track,
-    reason::Purpose,
+    reason::{Purpose, Reason},
     statement::Statement,
     tally::Tally,
 };
@@ -144,9 +144,9 @@ pub(super) fn reason_without_citation(ballot: &Statement) -> String {
     ballot.reason().quote()
 }
 
-/// What an author means by the ballot with which she withdraws or rejects her proposal.
-pub(super) fn classify_withdrawal(ballot: &Statement) -> WithdrawalKind {
-    if ballot.reason().has_purpose(Purpose::Replacement) {
+/// What an author means by the reason with which she withdraws or rejects her proposal.
+pub(super) fn classify_withdrawal(reason: &Reason) -> WithdrawalKind {
+    if reason.has_purpose(Purpose::Replacement) {
         WithdrawalKind::Replaced
     } else {
         WithdrawalKind::TakenBack

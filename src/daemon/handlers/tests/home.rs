@@ -235,7 +235,7 @@ impl Home {
 
     /// The whole history of a page, newest first.
     pub(super) fn history(&mut self, page: &Id) -> Vec<HistoryRow> {
-        let query = HistoryQuery { from: None, count: usize::MAX, diff: false };
+        let query = HistoryQuery { count: usize::MAX, ..HistoryQuery::default() };
         let part = self.call(calls::ReadHistory { page: page.to_string(), query }).unwrap();
         assert!(part.next.is_none(), "it fits into one part");
         part.rows

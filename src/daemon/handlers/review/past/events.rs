@@ -6,170 +6,178 @@ use djdns_api::{
     change::ChangeDetails, failure::Failure, proposal::ProposalState, sentence::ChangeReview,
     timeline::EventCards,
 };
-use djdns_base::id::Id;
-use djdns_governance::{Governance, history::Outcome, statement::Statement};
-use djdns_node::{Node, sentence};
-use djdns_store::Cursor;
+use djdns_base::{id::Id, time::Timestamp};
+use djdns_governance::{Governance, history::Outcome};
+use djdns_history::Records;
+use djdns_page::name::Owner;
 
-use super::{ChangeDescriber, LogTail, list_final_changes_of_seal, replaced_keys};
-use crate::{
-    handlers::{Api, operations::closed_state},
-    limits::REVIEW_ENDED_OPERATIONS_MAX,
+use super::{
+    ChangeDescriber, FinalSeal, add_votes, list_final_changes, load_operations, replaced_keys,
 };
+use crate::handlers::{Api, fates};
 
 /// The proposals of these seals, ballots, batches and operations, which are in the order of the history: newest first.
+///
+/// With `name`, the cards show only the changes of that name and of the names below it.
 pub(in crate::handlers::review) fn build_proposal_cards(
     api: Api<'_>,
     page: &Governance,
     events: &[Id],
+    name: Option<&Owner>,
 ) -> Result<EventCards, Failure> {
-    let tail = read_tail_containing(api.node, &page.page().id(), events)?;
+    let records = api.node.records(&page.page().id())?;
     let mut reviewer = ChangeDescriber::new(api, page);
+    let list_operations = |name| records.at_or_below(name).map(|row| row.map(|(id, _)| id));
+    let named =
+        name.map(|name| list_operations(name).collect::<Result<HashSet<Id>, _>>()).transpose()?;
 
-    let mut changes = list_final_changes(&mut reviewer, &tail)?;
-    let mut shown = HashSet::<Id>::from_iter(changes.iter().map(|(_, change)| change.id));
+    let mut seals = Vec::new();
+    let mut targets = Vec::new();
+    for event in events {
+        if let Some(statement) = reviewer.find_statement(event) {
+            match statement.as_ballot() {
+                Some(ballot) => targets.extend(ballot.rows.iter().map(|(id, _)| (*event, *id))),
+                None => targets.push((*event, *event)),
+            }
+        } else if let Some(record) = api.node.stored_seal(&page.page().id(), event) {
+            let mut seal = FinalSeal::new(&records, Timestamp(record.seal.time), record.contents)?;
+            named.iter().for_each(|named| keep_operations(&mut seal, named));
+            seals.push((*event, seal));
+        }
+    }
+
+    // A final change stands at its seal.
+    load_operations(&mut reviewer, &mut seals.iter().flat_map(|(_, seal)| seal.listed_groups()))?;
+    let mut changes = Vec::new();
+    for (event, seal) in &seals {
+        let rows = list_final_changes(&reviewer, &records, seal)?;
+        changes.extend(rows.into_iter().map(|row| (*event, row.review)));
+    }
 
     // Every other proposal stands at its newest event.
-    let batches = BatchCardGrouping::new(page, &tail, &shown);
+    let final_cards = HashSet::from_iter(changes.iter().map(|(_, change)| change.id));
+    let mut grouping =
+        CardGrouping { records: &records, page, final_cards, named, parts: HashMap::new() };
     let mut ids = Vec::new();
     let mut newest_events = HashMap::new();
-    for event in events {
-        for id in
-            event_targets(&reviewer, event).into_iter().flat_map(|id| batches.card_ids_for(id))
-        {
-            if shown.insert(id) {
+    for (event, target) in targets {
+        for id in grouping.find_card_ids(target)? {
+            if !grouping.final_cards.contains(&id) && !newest_events.contains_key(&id) {
+                newest_events.insert(id, event);
                 ids.push(id);
-                newest_events.insert(id, *event);
             }
         }
     }
+
     let mut failures = Vec::new();
     for mut change in reviewer.describe_with_details(&ids, &[])? {
         if change.votes.is_none() {
-            tail.add_votes(page, &mut change, &[]);
+            let votes = records.votes(&change.id)?;
+            add_votes(page, &mut change, &votes, &[]);
             failures.extend(find_failure_state(&reviewer, &change).map(|state| (change.id, state)));
         }
         changes.extend(newest_events.get(&change.id).map(|event| (*event, change)));
     }
 
-    Ok(EventCards {
-        cards: changes
-            .into_iter()
-            .map(|(event, change)| (event, ChangeReview::of(change)))
-            .collect(),
-        failures,
-        replaced_keys: replaced_keys::list_for_page(api.node, page),
-    })
+    let cards = changes.into_iter().map(|(event, change)| (event, ChangeReview::of(change)));
+    let replaced_keys = replaced_keys::list_for_page(api.node, page);
+    Ok(EventCards { cards: cards.collect(), failures, replaced_keys })
 }
 
-/// The part of the log that has these events, without other seals.
-fn read_tail_containing(node: &Node, page: &Id, events: &[Id]) -> Result<LogTail, Failure> {
-    let position = |id: &Id| node.store.find_change_position(page, id);
-
-    let mut end = Cursor::at(node.store.bytes(page).unwrap_or(0));
-    if let Some(newest) = events.first().and_then(position)
-        && let Some((_, after)) = node.store.read_change(page, newest).map_err(sentence)?
-    {
-        end = after;
-    }
-
-    let oldest = events.last().and_then(position).unwrap_or(Cursor::START);
-    let mut tail = LogTail::read_ending_at(node, page, end)?;
-    while tail.start > oldest && !tail.covers_entire_log() {
-        tail.read_further_back(node, page)?;
-    }
-
-    tail.seals.retain(|seal| events.contains(&seal.id));
-    tail.load_supporting_ballots(node, page, 0..events.len());
-    Ok(tail)
+/// Removes everything but these operations from a seal.
+fn keep_operations(seal: &mut FinalSeal, kept: &HashSet<Id>) {
+    seal.presences.clear();
+    seal.groups.retain_mut(|group| {
+        group.operations.retain(|id| kept.contains(id));
+        !group.operations.is_empty()
+    });
 }
 
-/// The changes that the seals of a tail have made final, each after its seal.
-fn list_final_changes(
-    reviewer: &mut ChangeDescriber<'_>,
-    tail: &LogTail,
-) -> Result<Vec<(Id, ChangeDetails)>, Failure> {
-    let seals =
-        Vec::from_iter(tail.seals.iter().map(|seal| (seal, tail.group_operations_by_batch(seal))));
-
-    let groups =
-        seals.iter().flat_map(|(_, groups)| groups.iter().take(REVIEW_ENDED_OPERATIONS_MAX));
-    let small = groups.filter(|(_, ids)| tail.is_small_enough_to_describe(ids));
-    reviewer.load_ended_operations(small.flat_map(|(_, ids)| ids.iter().copied()).collect())?;
-
-    let mut changes = Vec::new();
-    for (seal, groups) in &seals {
-        for change in list_final_changes_of_seal(reviewer, tail, seal, groups) {
-            changes.push((seal.id, change.review));
-        }
-    }
-    Ok(changes)
-}
-
-/// How an ended proposal has failed, unless its author has taken it back or the page has forgotten that.
+/// How an ended proposal has failed, unless its author has taken it back.
 fn find_failure_state(
     reviewer: &ChangeDescriber<'_>,
     change: &ChangeDetails,
 ) -> Option<ProposalState> {
     let statement = reviewer.find_statement(&change.id).filter(|_| change.withdrawal.is_none())?;
     let first = statement.as_batch().map_or(Some(&change.id), |batch| batch.operations.first())?;
-    Some(closed_state(reviewer.page.outcome(first)?)).filter(|state| state.has_failed())
+    fates::find_state(reviewer.api.node, reviewer.page, first).filter(|state| state.has_failed())
 }
 
 /// Decides whether a batch has one card, or its operations have their own cards.
-#[derive(Default)]
-struct BatchCardGrouping {
-    /// The newest batch of each operation.
-    of_operation: HashMap<Id, Id>,
-    /// The batches that have become final in parts, each with its operations that are not final.
-    split: HashMap<Id, Vec<Id>>,
+struct CardGrouping<'a> {
+    records: &'a Records<'a>,
+    page: &'a Governance,
+    /// The operations and batches that have a card at their seal.
+    final_cards: HashSet<Id>,
+    /// The operations that may be shown, if the history is about one name.
+    named: Option<HashSet<Id>>,
+    /// The result of [`CardGrouping::split_batch`] for each batch so far.
+    parts: HashMap<Id, Option<Vec<Id>>>,
 }
 
-impl BatchCardGrouping {
-    /// `final_cards` has the operations and batches that have a card at their seal.
-    fn new(page: &Governance, tail: &LogTail, final_cards: &HashSet<Id>) -> BatchCardGrouping {
-        let is_final = |id: &Id| {
-            final_cards.contains(id) || matches!(page.outcome(id), Some(Outcome::Sealed(_)))
-        };
-
-        let mut batches = BatchCardGrouping::default();
-        for statement in tail.batches.iter().chain(page.batches()) {
-            let Some(batch) = statement.as_batch() else { continue };
-            let is_foreign = |id: &Id| {
-                page.proposal(id)
-                    .is_some_and(|proposal| proposal.statement().author() != statement.author())
-            };
-            let mut own = batch.operations.clone();
-            own.retain(|id| !batches.of_operation.contains_key(id) && !is_foreign(id));
-            batches.of_operation.extend(own.iter().map(|id| (*id, statement.id())));
-
-            let (done, rest): (Vec<Id>, Vec<Id>) = own.into_iter().partition(is_final);
-            let has_own_cards = done.iter().any(|id| final_cards.contains(id));
-            if has_own_cards || !done.is_empty() && !rest.is_empty() {
-                batches.split.insert(statement.id(), rest);
-            }
-        }
-        batches
-    }
-
+impl CardGrouping<'_> {
     /// The proposals whose cards show an operation or a batch.
-    fn card_ids_for(&self, id: Id) -> Vec<Id> {
-        let batch = self.of_operation.get(&id).copied().unwrap_or(id);
-        match self.split.get(&batch) {
+    fn find_card_ids(&mut self, id: Id) -> Result<Vec<Id>, Failure> {
+        let Some(record) = self.records.proposal(&id)? else { return Ok(Vec::new()) };
+
+        // The history of a name has the seal of each final operation, unless that lies in a hole of the log.
+        if self.named.is_some()
+            && let Some(Outcome::Sealed(height)) = record.outcome
+            && self.records.seal(height)?.is_some()
+        {
+            return Ok(Vec::new());
+        }
+
+        let batch = match record.batches.first() {
+            Some(batch) => *batch,
+            None if record.statement.as_batch().is_some() => id,
+            None => return Ok(vec![id]),
+        };
+        if !self.parts.contains_key(&batch) {
+            let parts = self.split_batch(batch)?;
+            self.parts.insert(batch, parts);
+        }
+        Ok(match &self.parts[&batch] {
+            None => vec![batch],
             Some(rest) if batch == id => rest.clone(),
+            Some(_) if self.named.is_some() => vec![id],
             // Its batch is an event too.
             Some(_) => Vec::new(),
-            None => vec![batch],
-        }
+        })
     }
-}
 
-/// The operations and batches that a ballot votes on, or the operation or batch itself. Empty for a seal.
-fn event_targets(reviewer: &ChangeDescriber<'_>, event: &Id) -> Vec<Id> {
-    let statement = reviewer.find_statement(event);
-    match statement.as_ref().map(Statement::as_ballot) {
-        Some(Some(ballot)) => ballot.rows.iter().map(|(id, _)| *id).collect(),
-        Some(None) => vec![*event],
-        None => Vec::new(),
+    /// The operations that are not final, if the batch has become final in parts or is also about other names.
+    fn split_batch(&self, id: Id) -> Result<Option<Vec<Id>>, Failure> {
+        let Some(batch) = self.records.proposal(&id)? else { return Ok(None) };
+        let operations = batch.operations();
+        if self.named.as_ref().is_some_and(|named| !operations.iter().all(|id| named.contains(id)))
+        {
+            return Ok(Some(Vec::new()));
+        }
+
+        // Large batches are mostly open or final as a whole, which shows without a record for each operation.
+        let has_own_card = |id: &Id| self.final_cards.contains(id);
+        let is_sealed = matches!(batch.outcome, Some(Outcome::Sealed(_)));
+        if operations.iter().all(|id| self.page.proposal(id).is_some())
+            || is_sealed && !operations.iter().any(has_own_card)
+        {
+            return Ok(None);
+        }
+
+        let mut done = Vec::new();
+        let mut rest = Vec::new();
+        for operation in operations {
+            // An operation belongs to the newest batch in which its author has listed it.
+            let record = self.records.proposal(&operation)?;
+            if record.as_ref().is_some_and(|record| record.batches.first() != Some(&id)) {
+                continue;
+            }
+            match record.and_then(|record| record.outcome) {
+                Some(Outcome::Sealed(_)) => done.push(operation),
+                _ => rest.push(operation),
+            }
+        }
+        let is_split = done.iter().any(has_own_card) || !done.is_empty() && !rest.is_empty();
+        Ok(is_split.then_some(rest))
     }
 }

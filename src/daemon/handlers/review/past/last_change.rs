@@ -1,20 +1,15 @@
 //! Finds the row of the timeline that has the last final change of a name.
 
 use djdns_api::{
-    change::{ChangeDetails, ChangeTense},
-    failure::Failure,
-    limits::REVIEW_PARTS_MAX,
-    review::FinalChange,
+    change::ChangeDetails, failure::Failure, limits::REVIEW_PARTS_MAX, review::FinalChange,
     timeline::LastChange,
 };
-use djdns_base::id::{Id, Kind};
-use djdns_governance::{Governance, operation, seal::SealRecord};
-use djdns_node::{Node, sentence};
+use djdns_base::id::Id;
+use djdns_governance::{Governance, history::Outcome, operation};
 use djdns_page::{name::Owner, origin_version};
-use djdns_store::{Cursor, Record};
 
-use super::{ChangeDescriber, KnownOperation, LogTail, build_final_change, build_timeline_row};
-use crate::{handlers::Api, limits::REVIEW_HISTORY_READS_MAX};
+use super::{ChangeDescriber, FinalGroup, FinalSeal, build_final_change};
+use crate::handlers::Api;
 
 /// `None` if the name is as the page was founded.
 pub(in crate::handlers::review) fn find_last_change(
@@ -69,71 +64,26 @@ fn build_operation_row(
     page: &Governance,
     operation: Id,
 ) -> Result<Option<FinalChange<ChangeDetails>>, Failure> {
-    let node = api.node;
-    let page_id = page.page().id();
-    let Some(statement) = node.stored_statement(&page_id, &operation) else { return Ok(None) };
-
-    // The votes lie between the operation and its seal, however long ago that was.
-    let start = node.store.find_change_position(&page_id, &operation).unwrap_or(Cursor::START);
-    let Some(end) = find_position_after_seal(node, &page_id, start, &operation)? else {
+    let records = api.node.records(&page.page().id())?;
+    let Some(Outcome::Sealed(height)) = records.outcome(&operation)? else { return Ok(None) };
+    let Some(entry) = records.seal(height)? else { return Ok(None) };
+    let mut groups = FinalSeal::read(&records, &entry)?.groups.into_iter();
+    let Some(mut group) = groups.find(|group| group.operations.contains(&operation)) else {
         return Ok(None);
     };
-    let mut tail = LogTail::read_ending_at(node, &page_id, end)?;
-    for _ in 0..REVIEW_HISTORY_READS_MAX {
-        if tail.start > start {
-            tail.read_further_back(node, &page_id)?;
-        }
-    }
-    tail.seals.retain(|seal| seal.operations.contains(&operation));
-    tail.load_supporting_ballots(node, &page_id, 0..1);
-
-    let Some(seal) = tail.seals.first() else { return Ok(None) };
-    let group =
-        tail.group_operations_by_batch(seal).into_iter().find(|(_, ids)| ids.contains(&operation));
-    let Some((id, ids)) = group else { return Ok(None) };
-
-    let mut reviewer = ChangeDescriber::new(api, page);
-    if ids.len() <= REVIEW_PARTS_MAX {
-        reviewer.load_ended_operations(ids.clone())?;
-        return Ok(build_final_change(&reviewer, &tail, seal, id, &ids));
-    }
 
     // The sentence about a large batch may leave this name out. Undoing would cover more than the row shows.
-    reviewer.load_ended_operations(vec![operation])?;
-    if matches!(reviewer.find_operation(&operation), KnownOperation::Unknown) {
-        return Ok(None);
+    let size = group.operations.len();
+    if size > REVIEW_PARTS_MAX {
+        group = FinalGroup { operations: vec![operation], ..group };
     }
-    let author = statement.author();
-    let mut review = reviewer.describe_operations(id, author, ChangeTense::Done, &[operation]);
-    tail.add_votes(page, &mut review, &[]);
-    review.requests = reviewer.find_cited_requests(
-        &[operation],
-        &tail.find_approvals(&[operation], &author),
-        ChangeTense::Done,
-    );
-    review.more_in_seal = ids.len() - 1;
-    Ok(Some(build_timeline_row(&reviewer, seal, review)))
-}
 
-/// The position after the seal that applied an operation, searched from `start` on.
-fn find_position_after_seal(
-    node: &Node,
-    page: &Id,
-    start: Cursor,
-    operation: &Id,
-) -> Result<Option<Cursor>, Failure> {
-    let applies = |record: &Record| {
-        Kind::from_tag(record.kind) == Some(Kind::Seal)
-            && SealRecord::decode(&record.bytes)
-                .is_ok_and(|seal| seal.contents.operations.contains(operation))
-    };
-
-    let mut position = start;
-    while let Some((records, next)) = node.store.read_change(page, position).map_err(sentence)? {
-        if records.iter().any(applies) {
-            return Ok(Some(next));
-        }
-        position = next;
+    let mut reviewer = ChangeDescriber::new(api, page);
+    reviewer.load_ended_operations(group.operations.clone())?;
+    let mut row = build_final_change(&reviewer, &records, &group)?;
+    if let Some(row) = row.as_mut().filter(|_| size > REVIEW_PARTS_MAX) {
+        row.can_undo = false;
+        row.review.more_in_seal = size - 1;
     }
-    Ok(None)
+    Ok(row)
 }

@@ -5,13 +5,14 @@ use djdns_api::{
     failure::Failure,
     timeline::{SeenHeight, UnseenChanges},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::key::PublicKey;
 use djdns_governance::{Governance, ballot::Choice};
+use djdns_history::Records;
 
-use super::{AppliedSeal, ChangeDescriber, LogTail, build_final_change};
+use super::{ChangeDescriber, FinalGroup, FinalSeal, build_final_change, load_operations};
 use crate::{
     handlers::{Api, absences, news::decisions::find_name_owner, review::pages_with_participants},
-    limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEW_HISTORY_READS_MAX, UNSEEN_PAGES_MAX},
+    limits::{REVIEW_ENDED_OPERATIONS_MAX, UNSEEN_CHANGES_READ_MAX, UNSEEN_PAGES_MAX},
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
@@ -38,8 +39,9 @@ pub(in crate::handlers::review) fn list_unseen_changes(
             continue;
         }
 
-        let admission = api.node.first_admission(&page, &[*key]).map(|sealed| sealed.id);
-        let member = ReadingMember { key: *key, own: &own, height, admission };
+        let admission = api.node.first_admission(&page, &[*key]).and_then(|sealed| sealed.height);
+        let height = height.max(admission.unwrap_or(0));
+        let member = ReadingMember { key: *key, own: &own, height };
         pages.extend(member.find_unseen_changes(
             api,
             &page,
@@ -57,9 +59,8 @@ struct ReadingMember<'a> {
     key: PublicKey,
     /// All her keys in the page.
     own: &'a [PublicKey],
-    /// The height up to which she has seen the changes.
+    /// The height up to which she has seen the changes, or at which she was admitted.
     height: u64,
-    admission: Option<Id>,
 }
 
 impl ReadingMember<'_> {
@@ -72,43 +73,45 @@ impl ReadingMember<'_> {
     ) -> Result<Option<UnseenChanges<ChangeDetails>>, Failure> {
         let node = api.node;
         let id = page.page().id();
-        let mut tail = LogTail::read(node, &id)?;
-        for _ in 0..REVIEW_HISTORY_READS_MAX {
-            if self.last_seen_height(&tail).is_none() {
-                tail.read_further_back(node, &id)?;
-            }
-        }
-        let known = self.last_seen_height(&tail).unwrap_or(self.height);
-        tail.seals.retain(|seal| seal.height > known);
-        tail.load_supporting_ballots(node, &id, 0..count);
+        let records = node.records(&id)?;
+        let newest = page.page().height();
 
-        let mut reviewer = ChangeDescriber::new(api, page);
-        let mut groups: Vec<(&AppliedSeal, Id, Vec<Id>)> = Vec::new();
-        for seal in &tail.seals {
-            let mut news = tail.group_operations_by_batch(seal);
-            news.retain(|(id, ids)| self.is_news(&reviewer, &tail, id, ids));
-            groups.extend(news.into_iter().map(|(id, ids)| (seal, id, ids)));
-            if groups.len() > count {
+        let mut groups = Vec::new();
+        let mut seals_read = 0;
+        let mut changes_read = 0;
+        let mut is_cut_short = false;
+        for entry in records.seals(newest + 1) {
+            let entry = entry?;
+            if entry.height <= self.height {
                 break;
+            }
+            is_cut_short = groups.len() > count || changes_read >= UNSEEN_CHANGES_READ_MAX;
+            if is_cut_short {
+                break;
+            }
+
+            seals_read += 1;
+            for group in FinalSeal::read(&records, &entry)?.groups {
+                changes_read += 1;
+                if groups.len() <= count && self.is_news(&records, page, &group)? {
+                    groups.push(group);
+                }
             }
         }
 
         // A snapshot leaves a hole in the log, until the machine has fetched the history.
-        let newest = page.page().height();
-        let read = tail.heights.iter().filter(|height| **height > known).count() as u64;
-        let lacks_seals = read < newest.saturating_sub(known);
-        if groups.is_empty() && lacks_seals && tail.covers_entire_log() {
+        let lacks_seals = seals_read < newest.saturating_sub(self.height);
+        if groups.is_empty() && lacks_seals && !is_cut_short {
             return Ok(None);
         }
         let has_more = groups.len() > count || lacks_seals;
         groups.truncate(count);
 
-        let small = groups.iter().filter(|(.., ids)| tail.is_small_enough_to_describe(ids));
-        reviewer
-            .load_ended_operations(small.flat_map(|(.., ids)| ids.iter().copied()).collect())?;
+        let mut reviewer = ChangeDescriber::new(api, page);
+        load_operations(&mut reviewer, &mut groups.iter())?;
         let mut changes = Vec::new();
-        for (seal, id, ids) in &groups {
-            changes.extend(build_final_change(&reviewer, &tail, seal, *id, ids));
+        for group in &groups {
+            changes.extend(build_final_change(&reviewer, &records, group)?);
         }
 
         Ok(Some(UnseenChanges {
@@ -120,45 +123,36 @@ impl ReadingMember<'_> {
         }))
     }
 
-    /// The height of her admission or her mark, whichever is later. `None` if the tail reaches neither.
-    fn last_seen_height(&self, tail: &LogTail) -> Option<u64> {
-        let admits =
-            |seal: &&AppliedSeal| self.admission.is_some_and(|id| seal.operations.contains(&id));
-        if let Some(seal) = tail.seals.iter().find(admits) {
-            return Some(seal.height.max(self.height));
-        }
-        tail.heights.last().filter(|lowest| **lowest <= self.height).map(|_| self.height)
-    }
-
     /// Her own proposals are news only if a member has objected. The updates that owners have requested for their own names are
     /// no news.
     fn is_news(
         &self,
-        reviewer: &ChangeDescriber<'_>,
-        tail: &LogTail,
-        id: &Id,
-        operations: &[Id],
-    ) -> bool {
-        let Some(author) = reviewer.find_statement(id).map(|statement| statement.author()) else {
-            return false;
+        records: &Records<'_>,
+        page: &Governance,
+        group: &FinalGroup,
+    ) -> Result<bool, Failure> {
+        let Some(author) = records.proposal(&group.id)?.map(|record| record.author()) else {
+            return Ok(false);
         };
         if self.own.contains(&author) {
-            let mut cast = tail.latest_votes_on(id).into_iter();
-            return cast
-                .any(|(voter, (_, choice, _))| *choice == Choice::Reject && *voter != author);
+            let votes = records.votes(&group.id)?;
+            return Ok(votes
+                .iter()
+                .any(|vote| vote.choice == Choice::Reject && vote.voter != author));
         }
 
-        let is_update = |operation: &Id| {
-            let approvals = tail.find_approvals(std::slice::from_ref(operation), &author);
-            let Some(citation) = approvals.iter().find_map(|ballot| ballot.reason().marks.citation)
-            else {
-                return false;
-            };
+        for operation in &group.operations {
+            let Some(record) = records.proposal(operation)? else { return Ok(true) };
 
             // A citation is only its voter's claim.
-            let owner = || find_name_owner(reviewer.page, &reviewer.find_statement(operation)?);
-            citation.from_owner == Some(true) && owner() == Some(citation.requester)
-        };
-        !operations.iter().all(is_update)
+            let is_update = record.request.is_some_and(|citation| {
+                citation.from_owner == Some(true)
+                    && find_name_owner(page, &record.statement) == Some(citation.requester)
+            });
+            if !is_update {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }

@@ -18,7 +18,7 @@ use djdns_page::Page;
 
 /// The participants' nodes under the last seal.
 #[derive(Default)]
-pub(crate) struct SealedNodeTracker {
+pub(super) struct SealedNodeTracker {
     nodes: BTreeMap<RawKey, RawKey>,
     /// The changes that statements make once a seal lists them: a participant, and its node if it has one then.
     changes: HashMap<Id, (RawKey, Option<RawKey>)>,
@@ -26,7 +26,7 @@ pub(crate) struct SealedNodeTracker {
 
 impl SealedNodeTracker {
     /// Takes a statement of the log.
-    pub(crate) fn on_statement(&mut self, statement: &Statement) {
+    pub(super) fn on_statement(&mut self, statement: &Statement) {
         let change = match statement.body() {
             Body::Presence(presence) => (statement.author().raw(), presence.node.first().copied()),
             Body::Operation(operation) => match &operation.change {
@@ -43,7 +43,7 @@ impl SealedNodeTracker {
     }
 
     /// Takes a part of the state from a snapshot.
-    pub(crate) fn on_snapshot_leaf(&mut self, value: &[u8]) {
+    pub(super) fn on_snapshot_leaf(&mut self, value: &[u8]) {
         let presence = Page::presence_in(value).and_then(|bytes| Statement::reopen(&bytes).ok());
         if let Some(presence) = presence {
             self.on_statement(&presence);
@@ -60,7 +60,7 @@ impl SealedNodeTracker {
     }
 
     /// Takes what the next seal applies.
-    pub(crate) fn on_seal(&mut self, contents: &Contents) {
+    pub(super) fn on_seal(&mut self, contents: &Contents) {
         contents
             .presences
             .iter()
@@ -69,7 +69,7 @@ impl SealedNodeTracker {
     }
 
     /// The participants whose seats signed the next seal, sorted.
-    pub(crate) fn signers(&self, certificate: &Certificate) -> Vec<PublicKey> {
+    pub(super) fn signers(&self, certificate: &Certificate) -> Vec<PublicKey> {
         let mut signers = certificate.seats();
         if !certificate.is_short() {
             return signers;
