@@ -1,18 +1,14 @@
 //! Changes of people, and what became of a participant's own proposals.
 
+use std::collections::BTreeMap;
+
 use djdns_base::{id::Id, key::PublicKey};
-use djdns_governance::{
-    operation::{RosterChange, SetLink},
-    owners::owned_name_for_record,
-};
-use djdns_page::name::Owner;
+use djdns_governance::operation::{RosterChange, SetLink};
+use djdns_page::{intent::NameIntent, name::Owner, record::RecordType};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{
-    change::{ChangeDetails, EntryChange},
-    prevalidated,
-};
+use super::{change::ChangeDetails, prevalidated};
 
 /// An operation or a batch with a setback, as its author has to know it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -24,6 +20,8 @@ pub struct ProposalWithSetback {
     pub setback: ProposalSetback,
     /// The other proposal that has caused the setback, if it is stored here.
     pub cause: Option<ChangeDetails>,
+    /// The old and the new name, if the cause is a part of a rename.
+    pub cause_rename: Option<(Owner, Owner)>,
     pub parts: BatchOutcomeCounts,
 }
 
@@ -73,40 +71,19 @@ pub enum ProposalSetback {
     PartlyInEffect,
 }
 
-/// The change of one operation, without the version that it replaces.
+/// What the author of a failed proposal meant.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum ProposedChange {
-    Entry(EntryChange),
+pub enum Intent {
+    Names {
+        intent: NameIntent,
+        /// The types whose first records she has added, and not set.
+        added_types: Vec<RecordType>,
+        /// The failed operations that are still open, and that she still approves.
+        open: BTreeMap<Id, Owner>,
+    },
     Link(SetLink),
-    Roster(RosterChange),
-}
-
-impl ProposedChange {
-    /// The changes that a retry makes again. Each change comes with whether its author still wants it.
-    ///
-    /// The new name of a rename always stays, or the retry would only delete the name's records.
-    pub fn select_for_retry(parts: Vec<(ProposedChange, bool)>) -> Vec<ProposedChange> {
-        let mut removed = Vec::new();
-        for (change, is_wanted) in &parts {
-            if let ProposedChange::Entry(entry) = change
-                && *is_wanted
-                && entry.after.is_empty()
-                && owned_name_for_record(&entry.owner).is_none()
-            {
-                removed.extend(entry.before.clone().filter(|before| !before.is_empty()));
-            }
-        }
-
-        let mut changes = Vec::new();
-        for (change, is_wanted) in parts {
-            let is_new_name =
-                matches!(&change, ProposedChange::Entry(entry) if removed.contains(&entry.after));
-            if is_wanted || is_new_name {
-                changes.push(change);
-            }
-        }
-        changes
-    }
+    /// In the order in which the changes build on each other.
+    Roster(Vec<RosterChange>),
 }
 
 impl ProposalWithSetback {

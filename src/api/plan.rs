@@ -1,6 +1,7 @@
 //! The data from which a client plans a change of names.
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::operation::SetEntry;
 use djdns_page::{
     delta::EntryDelta,
     entry::RecordSet,
@@ -42,8 +43,8 @@ pub struct DuplicateProposal {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct RetainedOperation {
     pub id: Id,
-    /// The name and its ratified version, if the operation removes that name.
-    pub removal: Option<(Owner, Id)>,
+    /// Its change, if the votes on it must not count for the correction.
+    pub renewal: Option<SetEntry>,
     /// Whether it comes from a zone file.
     pub is_imported: bool,
 }

@@ -21,10 +21,11 @@ use super::{
 
 /// Propose again what was dropped, rejected or has expired.
 ///
-/// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal builds on the
-/// club's present members and names. A change that replaced records replaces them again. Removing newer records needs
-/// consent. An addition or a deletion keeps the records that other members have added. The proposal has your vote, and the
-/// other members vote again. A batch is proposed again as a whole, without the changes that are in effect.
+/// `djdns status` and `djdns inbox` list your failed proposals, each with the reason. The new proposal does what you
+/// meant, with the club's present members, names and albums. It follows a name that has been renamed. A change that replaced
+/// records replaces them again. Removing newer records needs consent. An addition or a deletion keeps the records that other
+/// members have added. The proposal has your vote, and the other members vote again. A batch is proposed again as a whole,
+/// without the changes that are in effect.
 #[derive(Args)]
 #[command(after_help = "EXAMPLE\n  djdns retry\n  djdns retry 4c5d6e7f")]
 #[command(add = prints::<ProposalJson>().or::<ProposedBatchJson>("for a batch").or::<MemberProposalsJson>("for several people"))]

@@ -10,10 +10,18 @@ use djdns_api::{
     uninstall::InstalledItemKind,
 };
 use djdns_base::{features::FeatureList, id::Id};
-use djdns_page::name::Name;
+use djdns_page::{
+    delta::EntryDelta,
+    name::{Name, Owner},
+};
 
 use super::Client;
-use crate::{Result, SecretText, options::SystemOptions, secrets::SecretKind};
+use crate::{
+    Result, SecretText,
+    options::SystemOptions,
+    propose::plan::{EditPlan, NameEdit},
+    secrets::SecretKind,
+};
 
 /// The part of a feature in the client's actions.
 pub trait ClientFeature: Sync {
@@ -62,6 +70,16 @@ pub trait ClientFeature: Sync {
         Ok(false)
     }
 
+    /// Repeats what the edits of a failed proposal meant for the feature's records, and takes these records out of the edits.
+    fn repeat_edits(
+        &self,
+        _client: &mut Client,
+        _plan: &EditPlan,
+        _edits: &mut [(Owner, EntryDelta)],
+    ) -> Result<RepeatedEdits> {
+        Ok(RepeatedEdits::default())
+    }
+
     /// A function that returns the address to which notices about a club link.
     fn club_links(&self, _client: &mut Client) -> Result<Option<ClubUrlFn>> {
         Ok(None)
@@ -104,6 +122,14 @@ pub struct SystemInstalledItem {
     pub data_dir: Option<PathBuf>,
     /// The addresses at which it expects that daemon to answer DNS.
     pub dns: Vec<SocketAddr>,
+}
+
+/// The part of a feature in a retry.
+#[derive(Default)]
+pub struct RepeatedEdits {
+    pub edits: Vec<NameEdit<'static>>,
+    /// The newer work of other members that the edits replace, in words.
+    pub replaced: Vec<String>,
 }
 
 pub type ClubUrlFn = Box<dyn Fn(&Id) -> Option<String>>;

@@ -140,6 +140,7 @@ impl Client {
             page: step.page,
             author: None,
             owners: vec![owner.clone()],
+            retried: Vec::new(),
         });
         drafts.into_iter().flatten().flat_map(|draft| draft.ratified).collect()
     }

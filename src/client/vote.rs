@@ -334,7 +334,7 @@ impl Client {
             }
         }
 
-        // Her vote would hit only the operations that the correction shares with the earlier batch.
+        // Her vote would reopen the earlier batch, and hit the operations that the correction shares with it.
         for (target, later) in &ballot.own_corrections {
             if replacements.iter().any(|replacement| replacement.batch == *target) {
                 continue;

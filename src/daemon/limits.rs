@@ -241,6 +241,10 @@ pub(crate) const UNSEEN_CHANGES_READ_MAX: usize = 8192;
 pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;
 /// Pages whose unseen changes one response has (choice: a person is in a few clubs).
 pub(crate) const UNSEEN_PAGES_MAX: usize = 32;
+/// Later changes of a name that are searched for a rename (choice: a lookup each, and more than a month brings).
+pub(crate) const RENAME_STEPS_MAX: usize = 256;
+/// Operations of a batch that is searched for a rename (choice: four times the default number of slots).
+pub(crate) const RENAME_OPERATIONS_MAX: usize = 1024;
 /// Earlier changes of a name that are searched for work that a proposal undoes (choice: a lookup each).
 pub(crate) const UNDONE_STEPS_MAX: usize = 16;
 /// Changed names of one response that are searched for undone work (choice: some tenths of a second at worst).

@@ -47,7 +47,7 @@ impl EntryDelta {
     }
 
     /// Whether the type had records, and all of them stay.
-    fn keeps_all_records(&self, rtype: RecordType) -> bool {
+    pub fn keeps_all_records(&self, rtype: RecordType) -> bool {
         let Some(before) = find_record_set(&self.before, rtype) else { return false };
         let Some(after) = find_record_set(&self.after, rtype) else { return false };
         before.rdata.iter().all(|record| after.rdata.binary_search(record).is_ok())

@@ -28,6 +28,7 @@ pub mod entry;
 pub mod excerpt_parts;
 pub mod genesis;
 pub mod icann;
+pub mod intent;
 pub mod limits;
 pub mod name;
 pub mod outside_use;

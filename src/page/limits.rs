@@ -73,3 +73,8 @@ pub const BUCKET_BYTES_MAX: usize = 2 * MIB;
 /// Bytes of one piece of a page's state (choice): two thousand hashes, or an entry of the largest
 /// size with a margin.
 pub const PIECE_BYTES_MAX: u32 = 80 * 1024;
+
+// Renames.
+
+/// Pairs of a removed and a new name in one batch that are compared (choice: only a zone file has more).
+pub(crate) const RENAME_PAIRS_MAX: usize = 256;

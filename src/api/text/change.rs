@@ -101,8 +101,12 @@ pub(crate) fn name_proposal(
 
 /// "ann's proposal to …".
 fn name_with_aim(change: &ChangeDetails) -> RichText {
+    name_with(change, describe(change).aim())
+}
+
+fn name_with(change: &ChangeDetails, aim: RichText) -> RichText {
     let author = SentencePart::for_owner(change.author);
-    name_proposal(author, change.requests.requesters.as_ref(), false).and(describe(change).aim())
+    name_proposal(author, change.requests.requesters.as_ref(), false).and(aim)
 }
 
 fn describe_awaited(awaited: &AwaitedChange) -> RichText {

@@ -22,6 +22,7 @@ use djdns_api::{
     plan::{EntryDraft, PageToChange, RecordLocation},
 };
 use djdns_base::{
+    id::Id,
     key::{PublicKey, SecretKey},
     util::{plural::format_count, sort::CompactSort},
 };
@@ -34,7 +35,7 @@ use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
     relations::find_occluding_type,
-    renaming::open::OpenRename,
+    renaming::open::Rename,
 };
 
 pub(crate) use self::request::RequestEdit;
@@ -69,6 +70,8 @@ pub struct EditPlan {
     pub revised_name: Option<Owner>,
     /// The marks that the command sets in the author's approval.
     pub(crate) marks: ReasonMarks,
+    /// The open operations of the failed proposal that the change repeats, and takes the place of.
+    pub retried: BTreeMap<Id, Owner>,
     way: SubmissionMethod,
 }
 
@@ -100,7 +103,7 @@ pub enum OpenChange {
     Removal,
     /// She has approved a request for the name.
     Grant,
-    Rename(OpenRename),
+    Rename(Rename),
 }
 
 /// What a change of a name has become.
@@ -120,6 +123,7 @@ impl EditPlan {
             added_types: Vec::new(),
             revised_name: None,
             marks: ReasonMarks::default(),
+            retried: BTreeMap::new(),
             way,
         }
     }
@@ -262,6 +266,7 @@ impl EditPlan {
                 page: self.page.id,
                 author: self.author(),
                 owners: part.to_vec(),
+                retried: self.retried.keys().copied().collect(),
             })?);
         }
         Ok(drafts)

@@ -37,10 +37,19 @@ struct RenamePlan<'a> {
 }
 
 /// The records of one name, on their way to another name.
-struct RecordMove {
-    from: Owner,
-    to: Owner,
-    sets: EntryRecordSets,
+pub(super) struct RecordMove {
+    pub from: Owner,
+    pub to: Owner,
+    pub sets: EntryRecordSets,
+}
+
+/// All that a rename changes.
+pub(super) struct RenameChanges {
+    pub moves: Vec<RecordMove>,
+    /// The edits of the names that point to a moved name.
+    pub references: Vec<NameEdit<'static>>,
+    /// The warning about the names below the old name that stay.
+    pub note: Option<PlanNote>,
 }
 
 /// Proposes one batch that renames a name, with its wildcard and its service names such as `_smb._tcp`.
@@ -85,6 +94,27 @@ pub(super) fn submit_rename<T>(
     sets: EntryRecordSets,
     submit: impl FnOnce(&mut Client, &[NameEdit<'_>]) -> Result<T>,
 ) -> Result<T> {
+    let RenameChanges { moves, references, note } = plan_rename(client, plan, from, to, sets)?;
+    let mut edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
+    for reference in references {
+        edits.push(reference);
+    }
+    let result = submit(client, &edits)?;
+
+    if let Some(note) = note {
+        client.warn(note);
+    }
+    Ok(result)
+}
+
+/// Finds the names that move with `from`, and the names that point to them.
+pub(super) fn plan_rename(
+    client: &mut Client,
+    plan: &EditPlan,
+    from: &Owner,
+    to: &Owner,
+    sets: EntryRecordSets,
+) -> Result<RenameChanges> {
     let rename = RenamePlan {
         plan,
         old: from.at(&plan.page.name).map_err(ClientError::invalid)?,
@@ -99,21 +129,21 @@ pub(super) fn submit_rename<T>(
     let names = rename.map_to_whole_names(moves.iter().map(|step| &step.from).chain(&targets));
     moves.iter_mut().for_each(|record_move| rewrite_targets(&mut record_move.sets, &names));
 
-    let mut edits: Vec<NameEdit<'_>> = moves.iter().flat_map(RecordMove::to_edits).collect();
+    let mut references = Vec::new();
     for source in sources {
-        let edit = NameEdit::new(source, |sets| {
+        let names = names.clone();
+        let edit = NameEdit::new(source, move |sets| {
             rewrite_targets(sets, &names);
             Ok(())
         });
-        edits.push(NameEdit { group: Some(0), ..edit });
+        references.push(NameEdit { group: Some(0), ..edit });
     }
-    let result = submit(client, &edits)?;
 
-    if !staying.is_empty() {
-        let names = format_first_names(to_strings(&staying).iter().map(String::as_str));
-        client.warn(PlanNote::NotRenamed { below: rename.old, names });
-    }
-    Ok(result)
+    let note = (!staying.is_empty()).then(|| PlanNote::NotRenamed {
+        below: rename.old,
+        names: format_first_names(to_strings(&staying).iter().map(String::as_str)),
+    });
+    Ok(RenameChanges { moves, references, note })
 }
 
 impl RenamePlan<'_> {

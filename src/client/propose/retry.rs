@@ -1,66 +1,42 @@
 //! Lists the user's failed proposals, and proposes one of them again.
 //!
-//! A retry applies the change to the present records. Here A, B and C are addresses of one name:
-//!
-//! | the name had | she proposed | the winner set | the retry proposes |
-//! |---|---|---|---|
-//! | nothing | to set A | C | A, after consent to losing C |
-//! | nothing | to add A | C | A and C |
-//! | A | B in its place | C | B, after consent to losing C |
-//! | A | to add B | C | B and C |
-//! | A and B | to delete B | A, B and C | A and C |
-//! | A | to delete the name | C | nothing, so C stays |
-//!
-//! An operation has only its result, so the author's vote marks that she has added the first record of a type (G5). Without that mark,
-//! the record counts as a replacement. The mark is missing for an alias, after `--no-vote` or another vote of hers, for a name in a
-//! batch, and in a proposal of a version before 0.9.
-//!
-//! A correction can lose to its author's earlier proposal, if a member approved that proposal before the correction reached her. The
-//! retry then replaces those records. While a rejected proposal is open, a retry and an equal new proposal both lead back to it, so its
-//! rejections still count.
+//! A retry repeats what she meant, which [`djdns_page::intent`] derives for names, and a feature for its own records. While a rejected
+//! proposal is open, a retry and an equal new proposal both lead back to it, so its rejections still count.
 
-use std::{
-    cell::RefCell,
-    collections::{BTreeMap, BTreeSet, HashSet},
-};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use djdns_api::{
-    change::EntryChange,
-    control::{calls, calls::people},
-    people::{ProposalSetback, ProposalWithSetback, ProposedChange},
+    control::calls::people,
+    people::{Intent, ProposalSetback, ProposalWithSetback},
     text::{
         change::{diff::format_rdata, format_key},
         truncate_with_length,
     },
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::{operation::RosterChange, owners::owned_name_for_record, reason::Reason};
 use djdns_page::{
     delta::{EntryDelta, find_record_set},
+    entry::RecordSet,
+    intent::{NameIntent, repeat_edit},
     name::Owner,
-    record::RecordType,
 };
 
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::EntryRecordSets,
     members::{MemberChange, ProposedMembers},
-    plan::NameEdit,
+    plan::{EditPlan, NameEdit},
     proposer::Proposer,
+    rename::{self, RecordMove},
 };
 use crate::{
-    Client, ClientError, Proposal, Result, Risk, grants::ends, keys::ring::Keyring, signing,
+    Client, ClientError, NoteKind, Proposal, Result, Risk, grants::ends, keys::ring::Keyring,
+    signing,
 };
 
 /// The longest data of a record in a question (choice: an IPv6 address or a host name fits).
 const RECORD_CHARS_MAX: usize = 60;
-
-const MIXED_BATCH_MESSAGE: &str =
-    "only a batch of names or of people can be proposed again\nPropose its changes one by one";
-const ALL_IN_EFFECT_MESSAGE: &str =
-    "nothing was proposed, because all of these changes are in effect";
-const NOTHING_LEFT_MESSAGE: &str = "nothing was proposed, because the proposal has nothing left to change\n\
-    A retry of a deletion keeps the records that other members have added since. To remove these records, delete them";
 
 /// The new proposal.
 pub enum RetryOutcome {
@@ -100,77 +76,68 @@ impl Client {
         key: Option<&str>,
         yes: bool,
     ) -> Result<RetryOutcome> {
-        let page = failed.page.to_string();
-        let settled = BTreeSet::from_iter(&failed.parts.settled);
-        let mut parts = Vec::new();
-        for change in
-            self.call(people::ListProposedChanges { page: failed.page, id: failed.change.id })?
-        {
-            let is_settled =
-                matches!(&change, ProposedChange::Entry(entry) if settled.contains(&entry.owner));
-            parts.push((change, !is_settled));
-        }
-        let changes = ProposedChange::select_for_retry(parts);
-
-        let name = match &changes[..] {
-            [ProposedChange::Roster(RosterChange::Add(_) | RosterChange::Replace(_))] => {
-                self.call(people::FindNewcomerName { page: failed.page, id: failed.change.id })?
-            }
-            _ => None,
-        };
-        let reason = name.map_or_default(|name| Reason::default().with_newcomer(&name));
         let key =
             signing::unlock_signer(self, Some(key.unwrap_or(&format_key(failed.change.author))))?;
-        let is_independent = failed.setback == ProposalSetback::Blocked;
-        let proposer =
-            Proposer { is_independent, ..Proposer::new(self, &page, key, Some(reason))? };
+        let intent = self.call(people::DeriveIntent {
+            page: failed.page,
+            id: failed.change.id,
+            author: key.public(),
+            settled: failed.parts.settled.clone(),
+        })?;
+        let proposer = Proposer::new(self, &failed.page.to_string(), key, Some(Reason::default()))?;
 
-        // A choice to keep the members' grants stays.
-        let removed = changes.iter().filter_map(|change| match change {
-            ProposedChange::Roster(change) => removed_member(change),
-            _ => None,
-        });
-        let removed: Vec<PublicKey> = removed.collect();
-        let keeps_grants = self.has_kept_grants(failed.page, &removed);
-        let proposer = ends::prepare_removals(self, proposer, &removed, keeps_grants)?;
-        let record = |client: &mut Client, retried: &[(&RosterChange, Id)]| {
-            let removals =
-                retried.iter().filter_map(|(change, id)| Some((removed_member(change)?, *id)));
-            let removals: Vec<_> = removals.collect();
-            client.record_removals(failed.page, &proposer, &removals, &HashSet::new(), keeps_grants)
-        };
-
-        let operation = match &changes[..] {
-            [ProposedChange::Roster(change)] => {
-                let operation = proposer.propose_roster_change(self, change)?;
-                record(self, &[(change, operation.id)])?;
-                operation
+        match intent {
+            Intent::Names { intent, added_types, open } => {
+                // On other records, the same intent can have another result than she remembers.
+                let mut plan = proposer.to_edit_plan(self)?;
+                plan.options.list_changes = true;
+                plan.added_types = added_types;
+                plan.marks.retry_of = Some(failed.change.id);
+                plan.retried = open;
+                retry_names(self, plan, intent, yes)
             }
-            [ProposedChange::Link(link)] => {
-                proposer.propose_relink(self, link.owner.clone(), link.page.clone())?
+            Intent::Link(link) => {
+                let operation = proposer.propose_relink(self, link.owner, link.page)?;
+                Ok(RetryOutcome::Operation(Box::new(operation)))
             }
-            [ProposedChange::Roster(_), _, ..] => {
-                let changes = unapplied_member_changes(self, &page, &changes)?;
-                let proposed = proposer.change_members(self, &changes)?;
-                let changes = changes.iter().map(|member| &member.change);
-                let retried: Vec<_> = changes.zip(proposed.proposals.iter().copied()).collect();
-                record(self, &retried)?;
-                return Ok(RetryOutcome::Members(proposed));
-            }
-            _ => {
-                let author =
-                    PublicKey::admit(failed.change.author).map_err(ClientError::refused)?;
-                let call = calls::plan::ListAddedTypes {
-                    page: failed.page,
-                    author,
-                    proposal: failed.change.id,
-                };
-                let added_types = self.call(call)?;
-                return retry_name_changes(self, &proposer, &changes, &added_types, yes);
-            }
-        };
-        Ok(RetryOutcome::Operation(Box::new(operation)))
+            Intent::Roster(changes) => retry_roster_changes(self, proposer, failed, &changes),
+        }
     }
+}
+
+fn retry_roster_changes(
+    client: &mut Client,
+    mut proposer: Proposer,
+    failed: &ProposalWithSetback,
+    changes: &[RosterChange],
+) -> Result<RetryOutcome> {
+    proposer.is_independent = failed.setback == ProposalSetback::Blocked;
+    if let [RosterChange::Add(_) | RosterChange::Replace(_)] = changes {
+        let call = people::FindNewcomerName { page: failed.page, id: failed.change.id };
+        let name = client.call(call)?;
+        proposer.approval =
+            Some(name.map_or_default(|name| Reason::default().with_newcomer(&name)));
+    }
+
+    // A choice to keep the members' grants stays.
+    let removed: Vec<PublicKey> = changes.iter().filter_map(removed_member).collect();
+    let keeps_grants = client.has_kept_grants(failed.page, &removed);
+    let proposer = ends::prepare_removals(client, proposer, &removed, keeps_grants)?;
+
+    let (retried, outcome): (Vec<(RosterChange, Id)>, _) = if let [change] = changes {
+        let operation = proposer.propose_roster_change(client, change)?;
+        (vec![(change.clone(), operation.id)], RetryOutcome::Operation(Box::new(operation)))
+    } else {
+        let changes = unapplied_member_changes(client, &proposer.page, changes)?;
+        let proposed = proposer.change_members(client, &changes)?;
+        let changes = changes.into_iter().map(|member| member.change);
+        (changes.zip(proposed.proposals.iter().copied()).collect(), RetryOutcome::Members(proposed))
+    };
+
+    let removals = retried.iter().filter_map(|(change, id)| Some((removed_member(change)?, *id)));
+    let removals: Vec<_> = removals.collect();
+    client.record_removals(failed.page, &proposer, &removals, &HashSet::new(), keeps_grants)?;
+    Ok(outcome)
 }
 
 fn removed_member(change: &RosterChange) -> Option<PublicKey> {
@@ -180,68 +147,21 @@ fn removed_member(change: &RosterChange) -> Option<PublicKey> {
     }
 }
 
-/// Makes changes of names again, on the present records.
-fn retry_name_changes(
-    client: &mut Client,
-    proposer: &Proposer,
-    changes: &[ProposedChange],
-    added_types: &[RecordType],
-    yes: bool,
-) -> Result<RetryOutcome> {
-    // On other records, the same change can have another result than she remembers.
-    let mut plan = proposer.to_edit_plan(client)?;
-    plan.options.list_changes = true;
-    plan.added_types = added_types.to_vec();
-
-    let undone = RefCell::new(BTreeSet::new());
-    let edits = build_retry_edits(changes, added_types, &undone)?;
-
-    // A trial on the present records shows which of them would be lost.
-    let owners: Vec<Owner> = edits.iter().map(|edit| edit.owner.clone()).collect();
-    for (edit, mut sets) in edits.iter().zip(plan.fetch_records(client, &owners)?) {
-        (edit.edit)(&mut sets)?;
-    }
-    let lost = undone.take();
-    if !lost.is_empty() {
-        let records = format_first_names(lost.iter().map(String::as_str));
-        let risk = Risk::new(format!("this replaces newer records: {records}"), "Replace them?");
-        client.require_consent(&risk, yes)?;
-    }
-
-    let retried = if let [only] = &edits[..] {
-        match plan.change_name(client, &only.owner, &only.edit) {
-            Err(ClientError::Unchanged { .. }) => {
-                return Err(ClientError::refused(NOTHING_LEFT_MESSAGE));
-            }
-            operation => RetryOutcome::Operation(Box::new(operation?)),
-        }
-    } else {
-        let batch = plan.change_names(client, &edits)?;
-        if batch.changes.is_empty() && batch.withdrawn.is_empty() {
-            return Err(ClientError::refused(NOTHING_LEFT_MESSAGE));
-        }
-        RetryOutcome::Batch(Box::new(batch))
-    };
-    Ok(retried)
-}
-
 /// The additions and removals of a batch that are not in effect.
 fn unapplied_member_changes(
     client: &mut Client,
     page: &str,
-    changes: &[ProposedChange],
+    changes: &[RosterChange],
 ) -> Result<Vec<MemberChange>> {
     let roster = client.page_info(page)?.roster;
     let is_member = |key| roster.iter().any(|seat| seat.key.raw() == key);
 
     let mut remaining = Vec::new();
-    for proposed in changes {
-        let (change, is_done) = match proposed {
-            ProposedChange::Roster(change @ RosterChange::Add(new)) => (change, is_member(new.key)),
-            ProposedChange::Roster(change @ RosterChange::Remove(key)) => {
-                (change, !is_member(*key))
-            }
-            _ => return Err(ClientError::refused(MIXED_BATCH_MESSAGE)),
+    for change in changes {
+        let is_done = match change {
+            RosterChange::Add(new) => is_member(new.key),
+            RosterChange::Remove(key) => !is_member(*key),
+            _ => false,
         };
         if !is_done {
             remaining.push(change.clone().into());
@@ -249,103 +169,169 @@ fn unapplied_member_changes(
     }
 
     if remaining.is_empty() {
-        return Err(ClientError::refused(ALL_IN_EFFECT_MESSAGE));
+        return Err(ClientError::refused(
+            "nothing was proposed, because all of these changes are in effect",
+        ));
     }
     Ok(remaining)
 }
 
-/// The edits that make changes again. They note the records of other changes that they replace.
-fn build_retry_edits<'c>(
-    changes: &'c [ProposedChange],
-    added_types: &'c [RecordType],
-    undone: &'c RefCell<BTreeSet<String>>,
-) -> Result<Vec<NameEdit<'c>>> {
-    let mut by_owner: BTreeMap<&Owner, Vec<&EntryChange>> = BTreeMap::new();
-    for change in changes {
-        let ProposedChange::Entry(entry) = change else {
-            return Err(ClientError::refused(MIXED_BATCH_MESSAGE));
-        };
-        by_owner.entry(&entry.owner).or_default().push(entry);
+fn retry_names(
+    client: &mut Client,
+    mut plan: EditPlan,
+    mut intent: NameIntent,
+    yes: bool,
+) -> Result<RetryOutcome> {
+    let mut retry = NameRetry::default();
+    let mut notes = Vec::new();
+    for (from, to) in &intent.renames {
+        let sets = plan.fetch_records(client, std::slice::from_ref(from))?.concat();
+        let rename = rename::plan_rename(client, &plan, from, to, sets)?;
+        for RecordMove { from, to, sets } in rename.moves {
+            retry.push_delta(&plan, to, EntryDelta::new(&[], &sets), Some(0));
+            retry.push_delta(&plan, from, EntryDelta::new(&sets, &[]), Some(0));
+        }
+        retry.steps.extend(rename.references.into_iter().map(|edit| (edit, None)));
+        notes.extend(rename.note);
+    }
+    for feature in client.features() {
+        let repeated = feature.repeat_edits(client, &plan, &mut intent.edits)?;
+        retry.steps.extend(repeated.edits.into_iter().map(|edit| (edit, None)));
+        retry.replaced.extend(repeated.replaced);
+    }
+    let mut extended = Vec::new();
+    for (owner, delta) in intent.edits.into_iter().filter(|(_, it)| it.before != it.after) {
+        extended.extend(delta.types().into_iter().filter(|rtype| delta.keeps_all_records(*rtype)));
+        retry.push_delta(&plan, owner, delta, None);
     }
 
-    let mut edits = Vec::new();
-    for (owner, changes) in by_owner {
-        // The record of an owner only accompanies the addition.
-        let added = if owned_name_for_record(owner).is_none() { added_types } else { &[] };
-        edits.push(NameEdit::new(owner.clone(), move |sets| {
-            for change in &changes {
-                undone.borrow_mut().extend(reapply_change(change, added, sets));
-            }
-            Ok(())
-        }));
+    // An addition stays one for the next retry, also if its records are now the first of their type.
+    plan.added_types.append(&mut extended);
+
+    for (old, present) in &intent.followed {
+        let note = format!("`{old}` has been renamed, so this changes `{present}`");
+        client.show_note_of_kind(NoteKind::Result, note);
     }
-    Ok(edits)
+    retry.confirm_replacements(client, &plan, yes)?;
+
+    let outcome = match &retry.join_edits()[..] {
+        [only] if only.after.is_none() => match plan.change_name(client, &only.owner, &only.edit) {
+            Err(ClientError::Unchanged { .. }) => None,
+            operation => Some(RetryOutcome::Operation(Box::new(operation?))),
+        },
+        edits => Some(plan.change_names(client, edits)?)
+            .filter(|batch| !batch.changes.is_empty() || !batch.withdrawn.is_empty())
+            .map(|batch| RetryOutcome::Batch(Box::new(batch))),
+    };
+    for note in notes {
+        client.warn(note);
+    }
+    outcome.ok_or_else(|| {
+        ClientError::refused(
+            message!(
+                "nothing was proposed, because the proposal has nothing left to change";
+                "A retry of a deletion keeps the records that other members have added since"
+            )
+            .step("To remove these records, delete them")
+            .joined(". "),
+        )
+    })
 }
 
-/// Applies a change to the present records of its name. Returns the removed records that its author had not seen.
-fn reapply_change(
-    change: &EntryChange,
-    added: &[RecordType],
-    present: &mut EntryRecordSets,
-) -> Vec<String> {
-    if change.after.is_empty() && change.before.is_none() {
-        present.clear();
-        return Vec::new();
+/// The edits of a retry. A name can have several.
+#[derive(Default)]
+struct NameRetry {
+    /// Each edit, with the records that its author knew if it may replace other records.
+    steps: Vec<(NameEdit<'static>, Option<EntryRecordSets>)>,
+    /// The newer work that would be lost.
+    replaced: BTreeSet<String>,
+}
+
+impl NameRetry {
+    fn push_delta(
+        &mut self,
+        plan: &EditPlan,
+        owner: Owner,
+        delta: EntryDelta,
+        group: Option<usize>,
+    ) {
+        // The record of an owner only accompanies the addition.
+        let is_name = owned_name_for_record(&owner).is_none();
+        let added = if is_name { plan.added_types.clone() } else { Vec::new() };
+
+        let known = delta.before.clone();
+        let edit = NameEdit::new(owner, move |sets| {
+            repeat_edit(&delta, &added, sets);
+            Ok(())
+        });
+        self.steps.push((NameEdit { group, ..edit }, Some(known)));
     }
 
-    let before = change.known_before().as_slice();
-    let earlier = present.clone();
-    EntryDelta::new(before, change.after.as_slice()).merge(present, added);
+    /// Tries the edits on the present records, and gets consent if they replace any that their author has not seen.
+    fn confirm_replacements(
+        &mut self,
+        client: &mut Client,
+        plan: &EditPlan,
+        yes: bool,
+    ) -> Result<()> {
+        let owners: Vec<Owner> = self.steps.iter().map(|(edit, _)| edit.owner.clone()).collect();
+        let mut present =
+            BTreeMap::from_iter(owners.iter().zip(plan.fetch_records(client, &owners)?));
 
-    let mut undone = Vec::new();
-    for set in &earlier {
-        for record in &set.rdata {
-            let has = |sets| {
-                find_record_set(sets, set.rtype)
-                    .is_some_and(|record_set| record_set.rdata.contains(record))
+        for (edit, known) in &self.steps {
+            let sets = present.entry(&edit.owner).or_default();
+            let earlier = sets.clone();
+            (edit.edit)(sets)?;
+            if let Some(known) = known {
+                self.replaced.extend(format_lost_records(
+                    &edit.owner,
+                    &earlier,
+                    [&known[..], &sets[..]],
+                ));
+            }
+        }
+        if self.replaced.is_empty() {
+            return Ok(());
+        }
+
+        let records = format_first_names(self.replaced.iter().map(String::as_str));
+        let risk = Risk::new(format!("this replaces newer records: {records}"), "Replace them?");
+        client.require_consent(&risk, yes)
+    }
+
+    /// One edit for each name, in the place of its first edit.
+    fn join_edits(self) -> Vec<NameEdit<'static>> {
+        let mut places = BTreeMap::new();
+        let mut joined: Vec<NameEdit<'static>> = Vec::new();
+        for (next, _) in self.steps {
+            let place = *places.entry(next.owner.clone()).or_insert(joined.len());
+            let Some(first) = joined.get_mut(place) else {
+                joined.push(next);
+                continue;
             };
-            if !has(before) && !has(present) {
+            let earlier = std::mem::replace(&mut first.edit, Box::new(|_| Ok(())));
+            first.edit = Box::new(move |sets| earlier(sets).and_then(|()| (next.edit)(sets)));
+        }
+        joined
+    }
+}
+
+/// The records among `earlier` that are in neither of the `others`.
+fn format_lost_records(
+    owner: &Owner,
+    earlier: &[RecordSet],
+    others: [&[RecordSet]; 2],
+) -> Vec<String> {
+    let mut lost = Vec::new();
+    for set in earlier {
+        let same = others.map(|sets| find_record_set(sets, set.rtype));
+        for record in &set.rdata {
+            if same.iter().flatten().all(|other| !other.rdata.contains(record)) {
                 let data =
                     truncate_with_length(format_rdata(set.rtype, &record.0), RECORD_CHARS_MAX);
-                undone.push(format!("{} {} {data}", change.owner, set.rtype));
+                lost.push(format!("{owner} {} {data}", set.rtype));
             }
         }
     }
-    undone
-}
-
-#[cfg(test)]
-mod tests {
-    use djdns_page::{entry::RecordSets, name::Name};
-
-    use super::*;
-
-    #[test]
-    fn a_change_is_redone_on_the_present_records() {
-        let page = Name::parse("club").unwrap();
-        let owner = Owner::parse("www", &page).unwrap();
-        let sets = |addresses: &[u8], has_text: bool| {
-            let addresses =
-                addresses.iter().map(|last| (RecordType::A, 60, vec![192, 0, 2, *last]));
-            let text = has_text.then(|| (RecordType::TXT, 60, vec![1, b'x']));
-            RecordSets::gather(addresses.chain(text), &owner, &page).unwrap()
-        };
-        let check =
-            |before: &[u8], after: &[u8], present: &[u8], expect: &[u8], undone: &[&str]| {
-                let change = EntryChange {
-                    owner: owner.clone(),
-                    before: Some(sets(before, false)),
-                    after: sets(after, false),
-                };
-                let mut present = sets(present, true).into_vec();
-                assert_eq!(reapply_change(&change, &[], &mut present), undone);
-                assert_eq!(present, sets(expect, true).into_vec());
-            };
-        check(&[], &[1], &[2], &[1], &["www A 192.0.2.2"]);
-        check(&[1], &[2], &[3], &[2], &["www A 192.0.2.3"]);
-        check(&[1, 2], &[1, 3], &[2], &[1, 3], &[]);
-        check(&[1], &[1, 2], &[3], &[2, 3], &[]);
-        check(&[1, 2], &[1], &[1, 2, 3], &[1, 3], &[]);
-        check(&[1], &[], &[1, 3], &[3], &[]);
-    }
+    lost
 }

@@ -1,8 +1,8 @@
 //! Responds to requests about changes of people, and about a participant's own proposals.
 
+mod intent;
 mod more_votes;
 pub(super) mod own_proposals;
-mod redo;
 mod reported;
 
 use djdns_api::{control::calls::people as calls, failure::Failure};
@@ -19,8 +19,9 @@ pub(super) fn register(handlers: &mut Handlers) {
         let author = PublicKey::admit(author).map_err(Failure::refused)?;
         Ok(page.choose_roster_parent(&author, &change, is_independent))
     });
-    handlers.add(|cx, calls::ListProposedChanges { page, id }| {
-        redo::list_changes_to_redo(cx.node, &cx.node.select(&page.to_string())?, id)
+    handlers.add(|cx, calls::DeriveIntent { page, id, author, settled }| {
+        let page = cx.node.select(&page.to_string())?;
+        intent::IntentReader::new(cx.node, &page)?.derive_intent(id, &author, &settled)
     });
     handlers.add(|cx, calls::FindNewcomerName { page, id }| {
         Ok(newcomers::find_proposed_name(cx.node, &page, &id))

@@ -51,13 +51,14 @@ pub(super) fn register(handlers: &mut Handlers) {
         cx.api.fetch_linked_pages(&name.to_string())?;
         locate_record(cx.node, &name, rtype)
     });
-    handlers.add(|cx, calls::DraftEntries { page, author, owners }| {
+    handlers.add(|cx, calls::DraftEntries { page, author, owners, retried }| {
         let page = require_stored_page(cx.node, &page)?;
         let mut open = Vec::new();
         for owner in &owners {
             open.extend(page.proposals_on(&Register::Entry(owner.clone())));
         }
-        let stranded = agenda::stranded_operations(&page, open);
+        let mut stranded = agenda::stranded_operations(&page, open);
+        stranded.extend(retried);
         Ok(owners
             .iter()
             .map(|owner| entries::draft_entry(&page, &stranded, author, owner))
@@ -118,9 +119,6 @@ fn register_open_change_calls(handlers: &mut Handlers) {
     });
     handlers.add(|cx, calls::ListRefusedAdmissions { voters }| {
         Ok(super::petitions::list_refused_admissions(cx.node, &voters))
-    });
-    handlers.add(|cx, calls::ListAddedTypes { page, author, proposal }| {
-        Ok(entries::find_types_added_by(cx.node, &page, &author, proposal))
     });
 }
 

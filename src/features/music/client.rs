@@ -11,6 +11,7 @@ mod folders;
 pub(crate) mod import;
 mod listing;
 pub(crate) mod lookup;
+pub(crate) mod retry;
 mod storing;
 pub mod tags;
 pub mod unlist;

@@ -60,7 +60,13 @@ impl AlbumCorrection {
         if let Some(title) =
             self.title.as_deref().map(str::trim).filter(|title| *title != old.title)
         {
-            rename_album(&mut album, title)?;
+            if title.is_empty()
+                || title.len() > usize::from(u8::MAX)
+                || title.contains(char::is_control)
+            {
+                return Err(CorrectionError::Title);
+            }
+            rename_album(&mut album, title);
         }
 
         let keys = identity::assign_song_keys(&old.items);
@@ -70,7 +76,7 @@ impl AlbumCorrection {
     }
 }
 
-fn track_position(item: &AlbumTrack) -> TrackPosition {
+pub(crate) fn track_position(item: &AlbumTrack) -> TrackPosition {
     item.details.as_ref().map_or_default(|details| details.place).normalize()
 }
 
@@ -118,7 +124,7 @@ fn find_track_index(items: &[AlbumTrack], name: &str) -> Result<usize, Correctio
     Err(CorrectionError::UnknownTrack(name.to_owned()))
 }
 
-fn renumber_tracks(items: &mut [AlbumTrack]) {
+pub(crate) fn renumber_tracks(items: &mut [AlbumTrack]) {
     let mut last = TrackPosition::default();
     for item in items {
         let is_same_side =
@@ -130,18 +136,13 @@ fn renumber_tracks(items: &mut [AlbumTrack]) {
     }
 }
 
-fn rename_album(album: &mut ListedAlbum, title: &str) -> Result<(), CorrectionError> {
-    if title.is_empty() || title.len() > usize::from(u8::MAX) || title.contains(char::is_control) {
-        return Err(CorrectionError::Title);
-    }
-
+pub(crate) fn rename_album(album: &mut ListedAlbum, title: &str) {
     title.clone_into(&mut album.title);
     for item in &mut album.items {
         title.clone_into(&mut item.track.album);
         item.details.get_or_insert_with(TrackDetails::default).id_title =
             format!("={}", album.id_title);
     }
-    Ok(())
 }
 
 #[cfg(test)]

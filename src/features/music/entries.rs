@@ -111,8 +111,11 @@ pub(crate) fn assign_album_names(
         let files = merged.groups.first().map_or(&[][..], |group| &groups[*group][..]);
         let AlbumSummary { title, artist, date, .. } = AlbumSummary::from_files(files);
         let first = files.first().filter(|_| title.is_empty());
-        let label =
-            layout::album_dns_label(&artist, first.map_or(&title, |file| &file.track.title));
+        let label = if files.is_empty() {
+            layout::album_dns_label(&merged.album.artist, &merged.album.title)
+        } else {
+            layout::album_dns_label(&artist, first.map_or(&title, |file| &file.track.title))
+        };
         for part in owners.len()..layout::split_into_parts(&merged.album).len() {
             let year = date.get(..4).filter(|year| year.bytes().all(|byte| byte.is_ascii_digit()));
             owners.extend(match part {

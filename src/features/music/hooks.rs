@@ -17,6 +17,11 @@ use djdns_cli::{
     context::commands,
     hooks::{CliFeature, CommandSet},
 };
+use djdns_client::{
+    Client,
+    hooks::{ClientFeature, RepeatedEdits},
+    propose::plan::EditPlan,
+};
 use djdns_console::{
     Console, FeatureView,
     hooks::ConsoleFeature,
@@ -37,7 +42,7 @@ use djdns_node::{
     hooks::{AccessFile, NodeFeature},
     state::NodeState,
 };
-use djdns_page::Page;
+use djdns_page::{Page, delta::EntryDelta, name::Owner};
 use djdns_peers::{PeersContext, hooks::PeerFeature};
 use djdns_store::migrate::MigrationStep;
 use maud::Html;
@@ -58,6 +63,7 @@ pub const FEATURE: Feature = &[
     &(&Music as &dyn PeerFeature),
     &(&Music as &dyn DaemonFeature),
     &(&Music as &dyn HandlerFeature),
+    &(&Music as &dyn ClientFeature),
     &(&Music as &dyn ConsoleFeature),
     &(&Music as &dyn CliFeature),
 ];
@@ -167,6 +173,17 @@ impl HandlerFeature for Music {
         into: &mut OperationsSummary,
     ) {
         into.music = handlers::review::summarize_album_changes(page, entries);
+    }
+}
+
+impl ClientFeature for Music {
+    fn repeat_edits(
+        &self,
+        client: &mut Client,
+        plan: &EditPlan,
+        edits: &mut [(Owner, EntryDelta)],
+    ) -> djdns_client::Result<RepeatedEdits> {
+        crate::client::retry::repeat_album_edits(client, plan, edits)
     }
 }
 

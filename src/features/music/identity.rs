@@ -120,7 +120,7 @@ pub(crate) fn inherit_song_identities(old: &[AlbumTrack], album: &mut ListedAlbu
 }
 
 /// The position in `old` of each new song: by its file, or else by its title, or else by its place.
-fn match_to_old_songs(old: &[AlbumTrack], new: &[AlbumTrack]) -> Vec<Option<usize>> {
+pub(crate) fn match_to_old_songs(old: &[AlbumTrack], new: &[AlbumTrack]) -> Vec<Option<usize>> {
     let same_place_and_file = |item: &AlbumTrack| position_key(item) + &content_key(item);
     let rules: [fn(&AlbumTrack) -> String; 4] =
         [same_place_and_file, content_key, title_key, position_key];

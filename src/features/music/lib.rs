@@ -10,6 +10,7 @@
 //! | the library by artist, genre and id, for players | `index` |
 //! | stars, play counts, playlists and the play queue | `listening` |
 //! | adding files: albums in folders, merging with listed albums, records and names | `discs`, `grouping`, `merge`, `layout`, `entries` |
+//! | repeating a failed change of an album | `intent` |
 //! | finding text as people type it | `search` |
 //! | TRACK, ALBUM and TAGS records | `page::rdata::track`, `page::rdata::album`, `page::rdata::tags` |
 //! | the server for players, playlists, the Subsonic API | `http` |
@@ -35,6 +36,7 @@ mod hooks;
 pub mod http;
 mod identity;
 mod index;
+mod intent;
 mod layout;
 mod library;
 mod limits;

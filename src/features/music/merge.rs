@@ -235,7 +235,7 @@ fn with_corrected_title(files: &[AlbumFile], album: &ListedAlbum) -> Vec<AlbumFi
 }
 
 /// Sorts tracks by place. A track without details stays after the track that it followed.
-fn sort_by_position(items: Vec<AlbumTrack>) -> Vec<AlbumTrack> {
+pub(crate) fn sort_by_position(items: Vec<AlbumTrack>) -> Vec<AlbumTrack> {
     let mut last = None;
     let with_key = |item: AlbumTrack| {
         if let Some(details) = &item.details {

@@ -7,7 +7,7 @@ use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
     relations::NameReference,
-    renaming::open::OpenRename,
+    renaming::open::Rename,
 };
 
 use crate::{
@@ -28,22 +28,20 @@ declare_calls! {
     LocateRecord { name: Name, rtype: RecordType } -> RecordLocation;
     /// The names of a page with open changes that their author approves.
     ListOpenNames { page: Id, author: PublicKey } -> Vec<Owner>;
-    /// These entries of a page, with the open changes of this author.
-    DraftEntries { page: Id, author: Option<PublicKey>, owners: Vec<Owner> } -> Vec<EntryDraft>;
+    /// These entries of a page, with the open changes of this author. The `retried` operations count as failed.
+    DraftEntries { page: Id, author: Option<PublicKey>, owners: Vec<Owner>, retried: Vec<Id> } -> Vec<EntryDraft>;
     /// See `Governance::replacement_ballot_rows`.
     ListRowsToReplace { page: Id, author: PublicKey, replaced: Vec<Id>, moved: Vec<Id> } -> Vec<Id>;
     /// The other operations that this author wants of the batches with these operations.
     ListRestOfBatches { page: Id, author: PublicKey, replaced: Vec<Id> } -> Vec<RetainedOperation>;
     /// The open rename of this author that has this old or new name.
-    FindOpenRename { page: Id, author: PublicKey, owner: Owner } -> Option<OpenRename>;
+    FindOpenRename { page: Id, author: PublicKey, owner: Owner } -> Option<Rename>;
     /// The open operations by which this author has granted requests that later requests have replaced.
     ListOutdatedGrants { page: Id, author: PublicKey } -> Vec<Id>;
     /// The proposals of other participants that equal the grants of these voters.
     ListEqualGrants { voters: Vec<PublicKey> } -> Vec<DuplicateProposal>;
     /// The open admissions of people whom these participants have refused, unless they have voted on them.
     ListRefusedAdmissions { voters: Vec<PublicKey> } -> Vec<RefusedAdmission>;
-    /// The types whose first records this author has added by an operation or a batch, and not set.
-    ListAddedTypes { page: Id, author: PublicKey, proposal: Id } -> Vec<RecordType>;
     /// What the next seal of a page would do for an author.
     AssessNextSeal { page: Id, author: PublicKey } -> NextSealEffects;
     /// The served records of a page that point to these names.

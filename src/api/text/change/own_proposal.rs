@@ -2,7 +2,7 @@
 
 use djdns_base::util::plural::singular_or_plural;
 
-use super::{describe, name_with_aim};
+use super::{describe, domain_name_part, name_with, name_with_aim};
 use crate::{
     change::Requesters,
     people::{BatchOutcomeCounts, ProposalSetback, ProposalWithSetback},
@@ -12,9 +12,13 @@ use crate::{
 
 /// The sentences about a setback: first what happened, then why. Who has voted is left to the [`build_review`].
 pub fn describe_setback(own: &ProposalWithSetback) -> Vec<RichText> {
-    let cause = match &own.cause {
-        Some(cause) => name_with_aim(cause),
-        None => "another proposal".into(),
+    let cause = match (&own.cause, &own.cause_rename) {
+        (Some(cause), Some((from, to))) => {
+            let name = |owner| domain_name_part(&cause.page.name, owner);
+            name_with(cause, words!["to rename ", name(from), " to ", name(to)])
+        }
+        (Some(cause), None) => name_with_aim(cause),
+        (None, _) => "another proposal".into(),
     };
     let votes = own.change.votes.as_ref();
     let (result, reason) = match own.setback {

@@ -126,6 +126,7 @@ mod tests {
             parent: Id::ZERO,
             group: None,
             replaces: Vec::new(),
+            included: Vec::new(),
             kept: None,
             added_types: Vec::new(),
             has_stale_mark: false,

@@ -32,7 +32,7 @@ use djdns_governance::{
     reason::{Purpose, Reason},
     statement::Statement,
 };
-use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::OpenRename};
+use djdns_page::{limits::OPEN_OPERATIONS_MAX, record::RecordType, renaming::open::Rename};
 
 use super::{
     EditPlan, dead_targets, order, owners, renames, side_effects,
@@ -76,14 +76,14 @@ struct ClassifiedSteps {
     /// The other operations of their batches, which she keeps.
     rest: Vec<RetainedOperation>,
     /// The rename that the steps take back.
-    undone_rename: Option<OpenRename>,
+    undone_rename: Option<Rename>,
 }
 
 /// The rest of a corrected batch, as it goes into the new batch.
 #[derive(Default)]
 struct BatchRemainder {
     moved: Vec<Id>,
-    /// The removals that are signed again, and their new operations.
+    /// The operations that are signed again, and their new operations.
     renewed: Vec<Id>,
     operations: Vec<Statement>,
 }
@@ -267,6 +267,8 @@ impl ProposalBuilder<'_> {
             if self.plan.options.reason.is_none() {
                 work.earlier_reason().clone_into(&mut reason.words);
             }
+            // She is still told of the changes that have no slot.
+            reason.marks.retry_of.take_if(|_| batch.left_out > 0);
             // Her next zone file replaces a corrected import too.
             if kept > 0 {
                 reason.marks.is_import |= work.rest.iter().any(|part| part.is_imported);
@@ -307,21 +309,20 @@ impl ProposalBuilder<'_> {
 
     /// Takes the rest of the corrected batches along. `used` slots are taken by the new steps.
     ///
-    /// A removal is signed again if a slot is free. The votes on the earlier batch would count for it, but not for the correction.
+    /// An operation whose votes must not count for the correction is signed again, if a slot is free.
     fn carry_batch_remainder(&self, work: &ClassifiedSteps, used: usize) -> Result<BatchRemainder> {
         let mut slots =
             work.draft.slots.iter().take(signing::count_usable_slots(&work.draft)).skip(used);
 
         let mut carried = BatchRemainder::default();
         for part in &work.rest {
-            let Some(((owner, parent), slot)) =
-                part.removal.clone().and_then(|removal| Some((removal, slots.next()?)))
+            let Some((set, slot)) = part.renewal.clone().and_then(|set| Some((set, slots.next()?)))
             else {
                 carried.moved.push(part.id);
                 continue;
             };
 
-            let change = Change::SetEntry(SetEntry { owner, parent, sets: Vec::new() });
+            let change = Change::SetEntry(set);
             carried.operations.push(signing::sign_operation(&work.draft, self.key, *slot, change)?);
             carried.renewed.push(part.id);
         }
@@ -367,7 +368,15 @@ impl ProposalBuilder<'_> {
         targets: &[Id],
     ) -> Result<()> {
         let page = &self.plan.page.selector;
-        let approval = self.plan.approval_reason();
+        let mut approval = self.plan.approval_reason();
+
+        // Her own open operations are no retry. If one of them is rejected, she is still told of that.
+        let is_own = |(step, id): &(EntryPlanStep, Id)| {
+            step.kept.is_some() || self.plan.retried.contains_key(id)
+        };
+        if let Some(reason) = &mut approval {
+            reason.marks.retry_of.take_if(|_| !work.new.is_empty() || work.open.iter().any(is_own));
+        }
 
         match (self.form, work.open.first(), approval) {
             (SingleOrBatch::Single, Some((step, id)), approval) => {
@@ -425,7 +434,7 @@ impl ProposalBuilder<'_> {
             [only] => format!("your proposal {}", only.short()),
             all => format!("{} of your open changes", all.len()),
         };
-        if let Some(OpenRename { from, to, .. }) = &work.undone_rename {
+        if let Some(Rename { from, to, .. }) = &work.undone_rename {
             earlier = format!("your proposal to rename {from} to {to}");
         } else if self.form == SingleOrBatch::Batch {
             earlier += &format!(" ({})", work.format_replaced_names());
@@ -483,6 +492,13 @@ impl ClassifiedSteps {
                 None => {}
             }
         }
+
+        // A retry can change other names than the proposal whose place it takes.
+        let replaced = BTreeSet::from_iter(work.replaced.iter().copied());
+        for (id, owner) in plan.retried.iter().filter(|(id, _)| !replaced.contains(*id)) {
+            work.replaced.push(*id);
+            work.replaced_names.push(owner.to_string());
+        }
         Ok(work)
     }
 
@@ -493,7 +509,8 @@ impl ClassifiedSteps {
         let found = client
             .call(calls::FindEqualOperations { page: plan.page.selector.clone(), changes })?;
 
-        // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another proposal.
+        // A new batch has only her own operations. If it removes a name, it must not depend on the vote on another
+        // proposal, or on her own that has failed.
         let has_new = found.operations.iter().take(self.new.len()).any(Option::is_none);
         let is_removal = |step: &EntryPlanStep| {
             step.change.after.is_empty() && owned_name_for_record(&step.change.owner).is_none()
@@ -502,10 +519,10 @@ impl ClassifiedSteps {
 
         self.open_batch = found.batch;
         for (step, equal) in std::mem::take(&mut self.new).into_iter().zip(found.operations) {
-            match equal.filter(|id| !stays_whole || step.replaces.contains(id)) {
+            match equal.filter(|id| !stays_whole || step.included.contains(id)) {
                 Some(id) => {
                     // She is its co-author already.
-                    if step.replaces.contains(&id) {
+                    if step.replaces.contains(&id) || plan.retried.contains_key(&id) {
                         self.replaced.retain(|replaced| *replaced != id);
                     }
                     if step.replaces == [id] {
@@ -520,7 +537,7 @@ impl ClassifiedSteps {
         Ok(())
     }
 
-    /// Finds the operations that stay of the batches in which she replaces operations, and gets slots for their removals.
+    /// Finds the operations that stay of the batches in which she replaces operations, and gets slots to sign them again.
     fn find_batch_remainder(
         &mut self,
         client: &mut Client,
@@ -540,10 +557,10 @@ impl ClassifiedSteps {
         let open = BTreeSet::from_iter(self.open.iter().map(|(_, id)| *id));
         self.rest.retain(|part| !open.contains(&part.id));
 
-        let removals = self.rest.iter().filter(|part| part.removal.is_some()).count();
-        if removals > 0 {
+        let renewals = self.rest.iter().filter(|part| part.renewal.is_some()).count();
+        if renewals > 0 {
             // Other slots mean that another command came between, and then this command has to start again.
-            let draft = fetch_draft_with_slots(client, plan, self.draft.slots.len() + removals)?;
+            let draft = fetch_draft_with_slots(client, plan, self.draft.slots.len() + renewals)?;
             if draft.slots.starts_with(&self.draft.slots) && draft.seal == self.draft.seal {
                 self.draft.slots = draft.slots;
             }

@@ -1,7 +1,7 @@
 //! Keeps an open rename whole. Without its new name it would only delete the old name.
 
 use djdns_api::control::calls;
-use djdns_page::{name::Owner, renaming::open::OpenRename};
+use djdns_page::{name::Owner, renaming::open::Rename};
 
 use super::{
     EditPlan,
@@ -14,7 +14,7 @@ pub(super) fn fetch_open_rename(
     client: &mut Client,
     plan: &EditPlan,
     owner: &Owner,
-) -> Result<Option<OpenRename>> {
+) -> Result<Option<Rename>> {
     let Some(author) = plan.author() else { return Ok(None) };
     client.call(calls::plan::FindOpenRename { page: plan.page.id, author, owner: owner.clone() })
 }
@@ -25,7 +25,7 @@ pub(super) fn take_back_whole_rename(
     plan: &EditPlan,
     edits: &[NameEdit<'_>],
     steps: &mut Vec<EntryPlanStep>,
-) -> Result<Option<OpenRename>> {
+) -> Result<Option<Rename>> {
     // A zone file says what becomes of both names.
     if steps.iter().any(EntryPlanStep::changes_records) || edits.iter().any(|edit| edit.is_whole) {
         return Ok(None);

@@ -28,7 +28,7 @@ use djdns_os::clock;
 use djdns_page::{
     entry::RecordSet,
     name::Owner,
-    renaming::open::{ChangeGroup, EntryChange, OpenRename},
+    renaming::open::{ChangeGroup, EntryChange, Rename},
 };
 
 use super::{EditFn, EditPlan, steps};
@@ -197,7 +197,7 @@ impl<'a> PendingRequests<'a> {
     }
 
     /// The undecided request that renames a name, from or to `owner`.
-    pub(crate) fn find_open_rename(&self, owner: &Owner) -> Option<OpenRename> {
+    pub(crate) fn find_open_rename(&self, owner: &Owner) -> Option<Rename> {
         self.earlier.iter().find_map(|request| {
             let changes: Vec<EntryChange<'_>> = (request.parts.iter())
                 .map(|part| EntryChange {

@@ -55,6 +55,8 @@ pub(super) struct EntryPlanStep {
     pub group: Option<usize>,
     /// The author's earlier operations that the step includes or overrides.
     pub replaces: Vec<Id>,
+    /// The operations among these that have not failed.
+    pub included: Vec<Id>,
     /// The author's open operation that has this result already.
     pub kept: Option<Id>,
     /// The types whose first records the step adds, and does not set.
@@ -81,6 +83,7 @@ impl EntryPlanStep {
             parent: draft.version,
             group: None,
             replaces,
+            included: draft.included,
             kept,
             added_types: Vec::new(),
             has_stale_mark: false,
@@ -108,7 +111,7 @@ pub(super) fn build_steps(
         }
 
         let after = apply_edit_to_draft(plan, &edit.owner, &draft, &edit.edit)?;
-        let mut settled = find_obsolete_failures(edit, &draft, &after);
+        let mut settled = find_obsolete_failures(plan, edit, &draft, &after);
         if let Some((grant, granted)) = draft.grant.as_ref().filter(|_| plan.revises(&edit.owner)) {
             if *granted == after {
                 continue;
@@ -174,6 +177,7 @@ fn adds_record_type(edit: &NameEdit<'_>, draft: &EntryDraft, rtype: RecordType) 
 
 /// The author's failed operations that an edit makes pointless. All other failures are still reported to her.
 fn find_obsolete_failures(
+    plan: &EditPlan,
     edit: &NameEdit<'_>,
     draft: &EntryDraft,
     after: &EntryRecordSets,
@@ -185,15 +189,9 @@ fn find_obsolete_failures(
         failed.apply(&mut sets);
         let is_overridden = (edit.edit)(&mut sets).is_ok() && sets == *after;
 
-        // A retry makes the failed change again, on the records of the winner. Its first records may be an addition.
-        let is_retried = [Vec::new(), failed.types()].iter().any(|added| {
-            let mut merged = draft.records().to_vec();
-            failed.merge(&mut merged, added);
-            merged == *after
-        });
-
         let is_restated = edit.is_whole && !failed.types().into_iter().any(RecordType::is_private);
-        if is_overridden || is_retried || is_restated || failed.is_settled(after, &[]) {
+        let is_retried = plan.retried.contains_key(id);
+        if is_overridden || is_restated || is_retried || failed.is_settled(after, &[]) {
             settled.push(*id);
         }
     }

@@ -30,7 +30,7 @@ use djdns_history::Records;
 use djdns_node::{Node, log::roster_changes::SealedRosterChange};
 
 use self::batches::GroupedSetback;
-use super::{more_votes, reported::ReportedHeights};
+use super::{intent::IntentReader, more_votes, reported::ReportedHeights};
 use crate::{
     handlers::{Api, fates, review, survey},
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
@@ -95,12 +95,16 @@ pub(in crate::handlers) fn list_setbacks(
             rows.iter().flat_map(|(row, ..)| row.cause.into_iter().chain([row.id])).collect();
         let changes = review::describe_changes(api, &page, ids.into_iter().collect(), &[])?;
         let change = |id: Id| changes.iter().find(|change| change.id == id).cloned();
-        all.extend(rows.into_iter().filter_map(|(row, parts, author)| {
-            let cause = row.cause.and_then(change);
+        let mut intents = IntentReader::new(node, &page)?;
+        for (SetbackRow { id: own, setback, cause, .. }, parts, author) in rows {
+            let cause_rename = cause.map(|id| intents.find_rename(&id)).transpose()?.flatten();
+            let cause = cause.and_then(change);
             // A co-author reads and retries the proposal as her own.
-            let change = ChangeDetails { author, ..change(row.id)? };
-            Some(ProposalWithSetback { page: id, change, setback: row.setback, cause, parts })
-        }));
+            let Some(change) = change(own).map(|own| ChangeDetails { author, ..own }) else {
+                continue;
+            };
+            all.push(ProposalWithSetback { page: id, change, setback, cause, cause_rename, parts });
+        }
     }
     Ok(all)
 }

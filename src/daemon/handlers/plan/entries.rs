@@ -5,13 +5,16 @@ use std::collections::BTreeSet;
 use djdns_api::plan::{EntryDraft, RetainedOperation};
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{
-    BlockingOperation, Governance, Proposal, State, agenda, agenda::AgendaItem, ballot::Choice,
-    operation::Register, reason::Reason, statement::Statement,
+    BlockingOperation, Governance, Proposal, State, agenda,
+    agenda::AgendaItem,
+    ballot::Choice,
+    operation::{Change, Register, SetEntry},
+    reason::Reason,
+    statement::Statement,
 };
-use djdns_node::Node;
-use djdns_page::{delta::EntryDelta, entry::RecordSets, name::Owner, record::RecordType};
+use djdns_page::{delta::EntryDelta, entry::RecordSets, name::Owner};
 
-use crate::handlers::{entry_version::find_records_at_version, last_votes::read_last_votes};
+use crate::handlers::entry_version::find_records_at_version;
 
 pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> Vec<Owner> {
     let mut names = Vec::new();
@@ -27,7 +30,7 @@ pub(super) fn names_with_open_changes(page: &Governance, author: &PublicKey) -> 
     names
 }
 
-/// `stranded` has the operations of the batches that can no longer take effect as a whole.
+/// `stranded` has the operations of the batches that can no longer take effect as a whole, and of a proposal that is being retried.
 pub(super) fn draft_entry(
     page: &Governance,
     stranded: &BTreeSet<Id>,
@@ -113,28 +116,6 @@ pub(super) fn is_wanted_part(
         && !batch.is_operation_stranded(operation)
 }
 
-/// The types that an author's approval of an operation or a batch marks as added. Only the log has the votes on ended proposals.
-pub(super) fn find_types_added_by(
-    node: &Node,
-    page: &Id,
-    author: &PublicKey,
-    id: Id,
-) -> Vec<RecordType> {
-    let statement = node.stored_statement(page, &id);
-    let operations = match statement.as_ref().and_then(Statement::as_batch) {
-        Some(batch) => BTreeSet::from_iter(batch.operations.iter().copied()),
-        None => BTreeSet::from([id]),
-    };
-
-    let votes = read_last_votes(node, page, author, &operations, |ballot, _| {
-        Reason::read(&ballot.reason).marks.added_types
-    });
-    let mut types: Vec<RecordType> = votes.into_values().flatten().collect();
-    types.sort_compact();
-    types.dedup();
-    types
-}
-
 /// The operations that an author still wants of the batches in which she replaces operations.
 pub(super) fn find_remaining_batch_parts(
     page: &Governance,
@@ -155,7 +136,7 @@ pub(super) fn find_remaining_batch_parts(
             if is_wanted_part(page, &item, operation, author) && seen.insert(id) {
                 rest.push(RetainedOperation {
                     id,
-                    removal: find_removed_name(page, operation),
+                    renewal: find_change_to_renew(page, operation),
                     is_imported: author_vote_reason(operation, author).marks.is_import,
                 });
             }
@@ -164,15 +145,13 @@ pub(super) fn find_remaining_batch_parts(
     rest
 }
 
-/// The name that an operation removes, with its version. `None` if it has rejections, which a new operation would lose.
-fn find_removed_name(page: &Governance, operation: &Proposal) -> Option<(Owner, Id)> {
-    let register = operation.register();
-    let version = page.version(&register);
-    let Register::Entry(owner) = register else { return None };
-
-    let is_removal =
-        operation.sets()?.is_empty() && operation.operation().change.parent() == version;
-    (is_removal && !operation.is_rejected_by_others()).then_some((owner, version))
+/// The change of an operation that a correction signs again, because a correction is a new vote.
+///
+/// With its approvals a removal could pass without the rest, and a rejection would count against changes that its voter has not seen.
+fn find_change_to_renew(page: &Governance, operation: &Proposal) -> Option<SetEntry> {
+    let Change::SetEntry(set) = &operation.operation().change else { return None };
+    let is_current = set.parent == page.version(&operation.register());
+    (is_current && (set.sets.is_empty() || operation.is_rejected_by_others())).then(|| set.clone())
 }
 
 /// The sequence of the author's approval, if she has proposed this change of records, and it is not ratified.

@@ -8,7 +8,7 @@ use djdns_governance::{
 use djdns_page::{
     entry::RecordSet,
     name::Owner,
-    renaming::open::{ChangeGroup, EntryChange, OpenRename},
+    renaming::open::{ChangeGroup, EntryChange, Rename},
 };
 
 use super::entries::{author_vote_reason, find_open_operations, is_wanted_part};
@@ -18,7 +18,7 @@ pub(super) fn find_open_rename(
     page: &Governance,
     author: &PublicKey,
     owner: &Owner,
-) -> Option<OpenRename> {
+) -> Option<Rename> {
     let operation = find_open_operations(page, author, owner).pop()?;
     let batch = agenda::batch_of(page, operation).filter(|batch| batch.author() == *author)?;
     let item = AgendaItem::find(page, &batch.id())?;

@@ -47,11 +47,14 @@ impl VoteCoverage {
             let Some(item) = AgendaItem::find(page, target) else { continue };
             let author = item.statement.author();
             let correction = item.correcting_batch().map(Statement::id);
+            let replacements = voted_replacements(page, &item, voter);
             if author.raw() == voter {
-                coverage.own_corrections.extend(correction.map(|later| (*target, later)));
+                // A correction may share no operation with the batch.
+                let later = correction.or(replacements.first().copied());
+                coverage.own_corrections.extend(later.map(|later| (*target, later)));
                 coverage.dropped.extend(split_dropped_operations(page, &item).0);
             }
-            for later in voted_replacements(page, &item, voter) {
+            for later in replacements {
                 coverage.replacements.push(BatchReplacement { batch: *target, later, author });
             }
 

@@ -82,6 +82,13 @@ impl ProjectedPage {
         entries
     }
 
+    /// Forgets the open proposals for each entry, unless they are to be kept.
+    pub(crate) fn retain_proposals(&mut self, is_kept: &dyn Fn(&ProposedEntry) -> bool) {
+        for (owner, (_, ratified)) in self.open.extract_if(.., |_, (open, _)| !is_kept(open)) {
+            self.entries.insert(owner, ratified);
+        }
+    }
+
     /// Merges groups of files into the listed albums, whose songs keep their ids.
     pub(crate) fn merge_files(&self, groups: &[Vec<AlbumFile>]) -> Vec<MergedAlbum> {
         let listed = entries::read_rewritable_albums(&self.entries);
@@ -132,7 +139,7 @@ impl ProjectedPage {
     }
 
     /// The edits for the plan. The entries of an album are proposed together.
-    pub(crate) fn build_name_edits(&self, changes: AlbumChangeSet) -> Vec<NameEdit<'_>> {
+    pub(crate) fn build_name_edits(&self, changes: AlbumChangeSet) -> Vec<NameEdit<'static>> {
         let equal = changes.equal.into_iter().map(|entry| vec![entry]);
 
         let mut edits = Vec::new();
@@ -145,34 +152,38 @@ impl ProjectedPage {
                 });
                 let after = awaited.map(|(open, _)| (open.last, entry.before.clone()));
 
+                let ratified = open.map_or(&entry.before, |(_, ratified)| ratified).clone();
                 let edit = NameEdit::new(entry.owner.clone(), move |sets| {
-                    self.replace_music(&entry, sets)
+                    replace_music(&entry, &ratified, sets)
                 });
                 edits.push(NameEdit { group: Some(group), after, ..edit });
             }
         }
         edits
     }
+}
 
-    /// Gives a name the music of `entry`, unless that would overwrite music which was added since the page was read.
-    fn replace_music(&self, entry: &EntryDiff, sets: &mut Vec<RecordSet>) -> Result<()> {
-        let music = |sets: &[RecordSet]| -> Vec<RecordSet> {
-            sets.iter().filter(|set| set.rtype.is_music()).cloned().collect()
-        };
-        let ratified = self.open.get(&entry.owner).map_or(&entry.before, |(_, ratified)| ratified);
+/// Gives a name the music of `entry`, unless that would overwrite music which was added since the page was read.
+fn replace_music(
+    entry: &EntryDiff,
+    ratified: &[RecordSet],
+    sets: &mut Vec<RecordSet>,
+) -> Result<()> {
+    let music = |sets: &[RecordSet]| -> Vec<RecordSet> {
+        sets.iter().filter(|set| set.rtype.is_music()).cloned().collect()
+    };
 
-        if ![music(ratified), music(&entry.before), music(&entry.after)].contains(&music(sets)) {
-            let owner = &entry.owner;
-            return Err(ClientError::refused(format!(
-                "nothing was proposed, because `{owner}` has just changed\nAdd the music again"
-            )));
-        }
-
-        sets.retain(|set| !set.rtype.is_music());
-        sets.extend(music(&entry.after));
-        sets.sort_compact_by_key(|set| set.rtype);
-        Ok(())
+    if ![music(ratified), music(&entry.before), music(&entry.after)].contains(&music(sets)) {
+        let owner = &entry.owner;
+        return Err(ClientError::refused(format!(
+            "nothing was proposed, because `{owner}` has just changed\nAdd the music again"
+        )));
     }
+
+    sets.retain(|set| !set.rtype.is_music());
+    sets.extend(music(&entry.after));
+    sets.sort_compact_by_key(|set| set.rtype);
+    Ok(())
 }
 
 /// Whether a change adds nothing but the contents `own` to an entry.

@@ -17,7 +17,7 @@ use djdns_node::{limits::REVIEW_ROSTER_STEPS_MAX, petitions::inbox::objections};
 use djdns_page::delta::EntryDelta;
 
 use super::{ProposalHistory, SetbackRow};
-use crate::handlers::entry_version::find_records_at_version;
+use crate::handlers::{entry_version::find_records_at_version, people::intent::IntentReader};
 
 impl ProposalHistory<'_> {
     /// Marks the failed operations that were made again. Of equal operations only the first stays.
@@ -27,6 +27,7 @@ impl ProposalHistory<'_> {
         rows: &mut [SetbackRow],
     ) -> Result<(), Failure> {
         let mut seen = BTreeSet::new();
+        let mut intents = IntentReader::new(self.node, self.page)?;
         // The rows that only their records decide, each with her later operations on the name.
         let mut undecided = Vec::new();
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
@@ -41,11 +42,16 @@ impl ProposalHistory<'_> {
             let change = fingerprint(&failed.change);
             let successors = self.find_later_operations(row.id, failed);
 
+            // A rename removes the old name too, but the records are still there.
+            let renamed = intents.find_present_name(&record)?;
+            let is_removal = matches!(&failed.change, Change::SetEntry(set) if set.sets.is_empty());
+            let is_comparable = renamed.is_none() || !is_removal;
+
             let mut operations = successors.iter().filter_map(Statement::as_operation);
             let is_outdated = own_vote.as_ref().is_some_and(|vote| self.is_outdated_grant(vote));
             row.is_settled = is_outdated && record.outcome.is_some()
                 || !seen.insert(change)
-                || operations.any(|other| fingerprint(&other.change) == change)
+                || is_comparable && operations.any(|other| fingerprint(&other.change) == change)
                 || self.is_roster_change_repeated(row.id, &failed.change);
             if row.is_settled || successors.is_empty() {
                 continue;
@@ -53,19 +59,20 @@ impl ProposalHistory<'_> {
 
             let later = self.select_own_later(author, own_vote.as_ref(), &successors)?;
             match &failed.change {
-                Change::SetEntry(set) => undecided.push((row, set.owner.clone(), later)),
+                Change::SetEntry(set) => undecided.push((row, set.owner.clone(), renamed, later)),
                 _ => row.is_settled = !later.is_empty(),
             }
         }
 
         let compared =
-            undecided.iter().flat_map(|(row, _, later)| later.iter().copied().chain([row.id]));
+            undecided.iter().flat_map(|(row, .., later)| later.iter().copied().chain([row.id]));
         let deltas = self.read_deltas(compared.collect())?;
-        for (row, owner, later) in undecided {
-            let served = self.page.ratified(&owner).0;
+        for (row, owner, renamed, later) in undecided {
+            let Some(delta) = deltas.get(&row.id) else { continue };
+            let present = renamed.filter(|_| !delta.before.is_empty()).unwrap_or(owner);
+            let served = self.page.ratified(&present).0;
             let later: Vec<_> = later.iter().filter_map(|id| deltas.get(id).cloned()).collect();
-            row.is_settled =
-                deltas.get(&row.id).is_some_and(|it| it.is_settled(served.as_slice(), &later));
+            row.is_settled = delta.is_settled(served.as_slice(), &later);
         }
         Ok(())
     }
