@@ -32,6 +32,7 @@ mod changes {
     mod references;
     mod removals;
     mod requests;
+    mod retries;
     mod secrets;
     mod seeds;
     mod shares;

@@ -240,26 +240,21 @@ fn two_renames_of_one_name_share_no_removal() {
 fn a_coauthor_who_votes_again_is_still_told() {
     let mut club = Club::new(5, NAS, "--param min_voters=3");
     let rename = club.run(RENAME);
-    let new_name = part(&mut club, &rename, "storage");
     club.run("names rename nas.ourclub storage --as ben");
+    club.run(&format!("vote ourclub {rename} --as ben"));
 
-    // The correction shares the removal with the first batch, because a new removal would lose the rejection.
-    club.run(&format!("vote ourclub {rename} --reject --as dan"));
-    club.run("set storage.ourclub 192.0.2.22 --as ann");
-    assert_eq!(club.approve_all("host", "ben"), 1);
-
-    for voter in ["cleo", "eve"] {
-        club.run(&format!("vote ourclub {new_name} --as {voter}"));
+    let rival = club.run("set nas.ourclub 192.0.2.22 --as cleo");
+    for voter in ["dan", "eve"] {
+        club.run(&format!("vote ourclub {rival} --as {voter}"));
     }
     club.seal();
-    assert_eq!(club.zone(), format!("{NAS}storage A 192.0.2.20\n"));
-    assert_eq!(club.inbox("host", "ben").1.len(), 1);
+    assert_eq!(club.inbox("host", "ben").1, [rename]);
 
     club.run("retry --as ben");
     for voter in ["cleo", "eve"] {
         club.approve_all("host", voter);
     }
-    assert_eq!(club.zone(), "storage A 192.0.2.20\n");
+    assert_eq!(club.zone(), "storage A 192.0.2.22\n");
 }
 
 #[test]

@@ -3,7 +3,10 @@
 use std::{
     collections::BTreeSet,
     fs,
-    os::unix::fs::PermissionsExt,
+    os::unix::{
+        fs::{PermissionsExt, symlink},
+        process::CommandExt,
+    },
     path::PathBuf,
     process::{Child, Command, Output, Stdio},
 };
@@ -83,6 +86,50 @@ impl Club {
         command.current_dir(self.path("")).envs(self.clock.environment()).stderr(Stdio::piped());
         command.args(["--data-dir", machine]).args(line.split_whitespace());
         command
+    }
+
+    /// Runs commands with each program, on a new copy of all files. The copies have the same path and time.
+    pub fn run_on_copies(
+        &self,
+        programs: &[PathBuf],
+        machine: &str,
+        lines: &[String],
+    ) -> Vec<Vec<Output>> {
+        let folder = tempfile::tempdir().unwrap();
+        let copy = folder.path().join("home");
+        let now = djdns_os::clock::now() as i64;
+        let clock = Clock::stopped(folder.path().join("clock"), now + self.seconds + 1);
+
+        let mut results = Vec::new();
+        for program in programs {
+            assert!(
+                Command::new("cp")
+                    .arg("-a")
+                    .args([&self.path(""), &copy])
+                    .status()
+                    .unwrap()
+                    .success()
+            );
+
+            // With another file as its key, a machine would only report that it is a copy.
+            let key = format!("{machine}/node.key");
+            fs::remove_file(copy.join(&key)).unwrap();
+            symlink(self.path(&key), copy.join(&key)).unwrap();
+
+            let run = |line: &String| {
+                let mut command = self.home.program(program);
+                command.arg0("djdns").current_dir(&copy).env("HOME", &copy);
+                command.envs(clock.environment()).stderr(Stdio::piped());
+                command
+                    .args(["--data-dir", machine])
+                    .args(line.split_whitespace())
+                    .output()
+                    .unwrap()
+            };
+            results.push(lines.iter().map(run).collect());
+            fs::remove_dir_all(&copy).unwrap();
+        }
+        results
     }
 
     /// The file of a person's key.
@@ -285,6 +332,15 @@ pub fn parse_records(export: &str) -> BTreeSet<Record> {
         };
     }
     records
+}
+
+/// The path and the bytes of a short WAV file with the title `songN`. The number has one digit.
+pub fn song_file(folder: &str, number: usize) -> (String, String) {
+    let head = "RIFFd\0\0\0WAVEfmt \x10\0\0\0\x01\0\x01\0@\x1f\0\0@\x1f\0\0\x01\0\x08\0data@\0\0\0";
+    (
+        format!("{folder}/0{number}-song{number}.wav"),
+        head.to_owned() + &number.to_string().repeat(64),
+    )
 }
 
 pub fn zone_text(records: &BTreeSet<Record>) -> String {

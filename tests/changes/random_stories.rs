@@ -10,20 +10,26 @@
 //! - a change whose votes were taken back is not final, or else a voter is told;
 //! - a rename loses a record only if a member has acted on a machine that was offline;
 //! - an old `vote` command never removes the old name of a rename without creating the new name;
-//! - `retry` adds only records that its author had added, and removes only records that she had removed or replaced.
+//! - `retry` adds only records that its author had added, removes only records that she had removed or replaced, or moves a renamed name.
 //!
 //! The model knows no history, so it stops judging a name once a revert has changed it.
 //!
+//! At the end, one change of a host or an album is lost: to a rival, a rejection, its age, or the proposal that it builds on. Either side
+//! may be a rename. A second model, which knows only what people meant, says exactly what has to be served after the retry.
+//!
 //! Without daemons, the people who are online share one machine, bundles reach the others, and weeks can pass. With daemons, each of up to four
 //! members has her own daemon on loopback, which stops when she leaves. The seeds run in parallel, and a failure prints its story as commands.
-//! `DJDNS_TEST_PROGRAM` names another program to test.
+//! `DJDNS_TEST_PROGRAM` names another program to test, and `DJDNS_COMPARED_PROGRAM` one whose reports have to be equal.
 
 mod actions;
 mod bundles;
+mod comparison;
 mod daemons;
+mod intents;
 mod machines;
 mod model;
 mod old_commands;
+mod retries;
 mod story;
 
 use self::{bundles::Bundles, daemons::Daemons, machines::Machines, story::Story};
@@ -33,6 +39,9 @@ fn play_story<M: Machines + 'static>(seed: u64) {
     let mut story = Story::new::<M>(seed);
     story.play();
     story.finish();
+    retries::lose_and_retry(&mut story);
+    story.compare_programs();
+    assert!(story.differences == 0, "{} reports differ", story.differences);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 // A wrong clock: the text of a file says how many seconds it is ahead, and may change at any time.
 // With an exclamation mark behind the number, each second is nearly over, so a wait for the next whole second is short.
+// With an equals sign behind it, the number is the time since 1970, and the clock stands still.
 #define _GNU_SOURCE
 #include <errno.h>
 #include <fcntl.h>
@@ -11,7 +12,7 @@
 
 static int file = -1;
 static volatile long long seconds;
-static volatile int is_hurried;
+static volatile int is_hurried, is_stopped;
 
 __attribute__((constructor)) static void begin(void) {
     const char *path = getenv("DJDNS_TEST_CLOCK");
@@ -32,7 +33,10 @@ int clock_gettime(clockid_t clock, struct timespec *time) {
         if (pread(file, text, sizeof text - 1, 0) > 0) {
             seconds = atoll(text);
             is_hurried = strchr(text, '!') != NULL;
+            is_stopped = strchr(text, '=') != NULL;
         }
+        if (is_stopped)
+            *time = (struct timespec){0};
         time->tv_sec += seconds;
         if (is_hurried)
             time->tv_nsec = 900000000 + time->tv_nsec / 10;

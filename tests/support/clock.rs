@@ -36,6 +36,12 @@ impl Clock {
         clock
     }
 
+    /// A clock that always shows this time, in seconds since 1970.
+    pub fn stopped(file: PathBuf, time: i64) -> Clock {
+        fs::write(&file, format!("{time}=")).expect("the folder is there");
+        Clock(file)
+    }
+
     /// Sets it to `seconds` ahead.
     pub fn set(&self, seconds: i64) {
         fs::write(&self.0, seconds.to_string()).expect("the folder is there");

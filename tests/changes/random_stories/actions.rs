@@ -49,7 +49,7 @@ impl Story {
 
         // A member often stays at one name, and so corrects herself.
         let mut member = 0;
-        for _ in 0..STEPS {
+        for step in 1..=STEPS {
             if self.random.percent(50) {
                 member = self.random.below(self.members);
             }
@@ -65,11 +65,14 @@ impl Story {
             if self.random.percent(40) {
                 self.run_old_command();
             }
+            if step % 3 == 0 {
+                self.compare_programs();
+            }
         }
     }
 
     /// Another member who is online.
-    fn other(&mut self, member: usize) -> usize {
+    pub fn other(&mut self, member: usize) -> usize {
         let mut others = self.online();
         others.retain(|other| *other != member);
         *self.random.pick(&others)
@@ -120,6 +123,9 @@ impl Story {
             if only.is_empty() || rtype == only {
                 self.model.delete(member, self.name, rtype, &seen);
             }
+        }
+        if self.people[member].last.is_empty() {
+            self.model.take_rename_back(member, self.name);
         }
     }
 
@@ -195,6 +201,7 @@ impl Story {
         };
 
         self.note_proposal(member, &result);
+        self.model.link(old, new);
         self.model.rename(member, old, &records_in(&result, "+"), &seen);
 
         let batch = result["batches"][0].as_str().map(String::from);

@@ -3,7 +3,10 @@
 
 use std::{collections::BTreeSet, process::Output, time::Duration};
 
-use super::machines::{JOB, Machines, ZOE, key_name};
+use super::{
+    comparison,
+    machines::{JOB, Machines, ZOE, key_name},
+};
 use crate::changes::club::{Club, DAY};
 
 pub struct Bundles {
@@ -14,6 +17,12 @@ pub struct Bundles {
     owners: BTreeSet<usize>,
     /// The members who use that machine now.
     away: BTreeSet<usize>,
+}
+
+impl Bundles {
+    fn machine_of(&self, person: usize) -> &'static str {
+        if self.away.contains(&person) { key_name(person) } else { "host" }
+    }
 }
 
 impl Machines for Bundles {
@@ -35,8 +44,7 @@ impl Machines for Bundles {
             self.club.run(&format!("key new {}", key_name(person)));
         }
 
-        let machine = if self.away.contains(&person) { key_name(person) } else { "host" };
-        self.club.attempt_on(machine, line)
+        self.club.attempt_on(self.machine_of(person), line)
     }
 
     fn write(&mut self, file: &str, text: &str) {
@@ -83,6 +91,10 @@ impl Machines for Bundles {
         let mut machines = vec!["host"];
         machines.extend(self.owners.iter().map(|member| key_name(*member)));
         self.club.wait(days * DAY, &machines);
+    }
+
+    fn find_differences(&self, person: usize, lines: &[String]) -> Vec<String> {
+        comparison::find_differences(&self.club, self.machine_of(person), lines)
     }
 
     fn news_delay(&self) -> Duration {

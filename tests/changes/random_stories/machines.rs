@@ -63,6 +63,11 @@ pub trait Machines {
 
     fn let_days_pass(&mut self, days: i64);
 
+    /// Describes the commands that print something else with the compared program, on the machine that a person uses.
+    fn find_differences(&self, _person: usize, _lines: &[String]) -> Vec<String> {
+        Vec::new()
+    }
+
     /// How long the news of a decision may take to reach a requester.
     fn news_delay(&self) -> Duration;
 }

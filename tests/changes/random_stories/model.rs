@@ -48,6 +48,8 @@ pub struct Model {
     given_up: BTreeSet<String>,
     /// The names whose records the model does not judge.
     unjudged: BTreeSet<String>,
+    /// The old and the new name of each proposed rename.
+    renames: Vec<[String; 2]>,
     pub step: usize,
     /// Whether a member has decided anything on a machine that was offline.
     pub have_votes_crossed: bool,
@@ -101,6 +103,7 @@ impl Model {
             changes: Vec::new(),
             given_up: BTreeSet::new(),
             unjudged: BTreeSet::new(),
+            renames: Vec::new(),
             step: 0,
             have_votes_crossed: false,
         }
@@ -171,6 +174,17 @@ impl Model {
             }
         }
         self.wish(author, name, rtype, FollowPolicy::Set([].into()), seen);
+    }
+
+    /// A member has only taken her change of a name back. If that was half of a rename, the other half goes too.
+    pub fn take_rename_back(&mut self, author: usize, name: &str) {
+        let renames = self.renames.iter().filter(|pair| pair.iter().any(|it| it == name));
+        let names: Vec<String> = renames.flatten().cloned().collect();
+        for change in self.changes_of(author) {
+            if change.origin == Origin::Rename && names.contains(&change.name) {
+                change.is_dropped = true;
+            }
+        }
     }
 
     /// A zone file replaces its author's earlier files, and her changes of the names at which it differs from `seen`.
@@ -245,18 +259,87 @@ impl Model {
         self.mark(Origin::Rename);
     }
 
+    pub fn link(&mut self, old: &str, new: &str) {
+        self.renames.push([old, new].map(String::from));
+    }
+
+    /// The names that a name may have had or may get by renames. A zone file that moves a value is a rename too.
+    fn linked_names(&self, name: &str) -> BTreeSet<String> {
+        let mut pairs = self.renames.clone();
+        for removal in &self.changes {
+            let moves = |it: &&Change| removal.seen.iter().any(|value| it.brings(value));
+            let targets = self.changes.iter().filter(moves);
+            pairs.extend(targets.map(|target| [removal.name.clone(), target.name.clone()]));
+        }
+
+        let mut names = BTreeSet::from([name.to_owned()]);
+        while let Some(pair) = pairs.iter().find(|[a, b]| names.contains(a) != names.contains(b)) {
+            names.extend(pair.clone());
+        }
+        names
+    }
+
+    /// Notes the renames in a retry, and takes the records that they move out of its differences.
+    fn retry_renames(
+        &mut self,
+        author: usize,
+        earlier: &[Change],
+        [added, removed]: &mut [Vec<Record>; 2],
+        seen: &BTreeSet<Record>,
+    ) {
+        let mut sources = BTreeSet::from_iter(removed.iter().map(|[name, ..]| name.clone()));
+        sources.retain(|old| added.iter().all(|[name, ..]| name != old));
+        for old in sources {
+            let mut served = seen.iter().filter(|[name, ..]| *name == old);
+            let linked = self.linked_names(&old);
+            let is_target = |it: &&Change| {
+                it.origin != Origin::Command && it.name != old && linked.contains(&it.name)
+            };
+            let targets = Vec::from_iter(earlier.iter().filter(is_target).map(|it| &it.name));
+            if targets.is_empty() || !served.all(|record| removed.contains(record)) {
+                continue;
+            }
+
+            // The name moves with her open changes, and takes the place of her changes at the new name.
+            let is_moved = |[name, rtype, value]: &mut Record| {
+                let is_own =
+                    |it: &Change| it.author == author && it.is_at(&old, rtype) && it.brings(value);
+                targets.contains(&&*name)
+                    && (values(seen, &old, rtype).contains(value)
+                        || self.changes.iter().any(is_own))
+            };
+            let moved: Vec<Record> = added.extract_if(.., is_moved).collect();
+            for change in self.changes_of(author).filter(|it| targets.contains(&&it.name)) {
+                change.is_told = true;
+            }
+            removed.retain(|[name, ..]| *name != old);
+            self.rename(author, &old, &moved, seen);
+        }
+    }
+
     /// A retry may add only records that its author has added. It may remove only records that she has removed, unless she has
-    /// replaced all records of their type.
+    /// replaced all records of their type. It follows the renames of others, and repeats her renames with the present records.
     pub fn retry(
         &mut self,
         author: usize,
         names: &[String],
-        [added, removed]: [Vec<Record>; 2],
+        mut differences: [Vec<Record>; 2],
         seen: &BTreeSet<Record>,
     ) -> Result<(), String> {
-        let mut earlier: Vec<Change> = self.changes_of(author).map(|it| it.clone()).collect();
-        earlier.retain(|change| names.contains(&change.name));
+        let mut own: Vec<Change> = self.changes_of(author).map(|it| it.clone()).collect();
+        own.retain(|change| names.contains(&change.name));
+        self.retry_renames(author, &own, &mut differences, seen);
 
+        let mut earlier = Vec::new();
+        for change in own {
+            let linked = self.linked_names(&change.name);
+            if linked.iter().any(|name| self.unjudged.contains(name)) {
+                self.unjudged.extend(linked.iter().filter(|name| names.contains(name)).cloned());
+            }
+            earlier.extend(linked.into_iter().map(|name| Change { name, ..change.clone() }));
+        }
+
+        let [added, removed] = differences;
         let is_judged = |[name, ..]: &&Record| !self.unjudged.contains(name);
         let added: Vec<Record> = added.iter().filter(is_judged).cloned().collect();
         let removed: Vec<Record> = removed.iter().filter(is_judged).cloned().collect();

@@ -10,6 +10,8 @@ use djdns_os::clock;
 use serde_json::Value;
 
 use super::{
+    comparison,
+    intents::HOST_ZONE,
     machines::{JOB, Machines, ZOE, key_name},
     model::Model,
     old_commands::{OldCommand, Rename},
@@ -87,6 +89,8 @@ pub struct Story {
     pub renames: HashMap<String, Rename>,
     /// Whether anything has happened by which a request for [`SHOP`] may fail.
     pub may_requests_fail: bool,
+    /// The number of reports that the compared program has printed differently.
+    pub differences: usize,
     /// The proposals that were printed with each batch. A later batch may have the same proposals.
     batches: HashMap<String, Vec<String>>,
     /// The records on the machines that are online, until a command may have changed them.
@@ -105,9 +109,10 @@ impl Story {
         let voters = if members > 3 && random.percent(40) { 3 } else { 2 };
         let allows_crossing = random.percent(50);
 
-        let initial: BTreeSet<Record> = ZONE.lines().map(record_of).collect();
+        let zone = format!("{ZONE}{HOST_ZONE}");
+        let initial: BTreeSet<Record> = zone.lines().map(record_of).collect();
         Story {
-            machines: Box::new(M::found(members, voters, ZONE)),
+            machines: Box::new(M::found(members, voters, &zone)),
             model: Model::new(initial.clone()),
             random,
             members,
@@ -121,6 +126,7 @@ impl Story {
             old_commands: Vec::new(),
             renames: HashMap::new(),
             may_requests_fail: false,
+            differences: 0,
             batches: HashMap::new(),
             served: Some(initial),
             values: 0,
@@ -234,6 +240,18 @@ impl Story {
             }
             printed.push(Printed { person: member, step: self.model.step, names });
         }
+
+        // A batch may have the rest of a corrected rename, under new ids that no command prints.
+        if let Some(batch) = result["batches"][0].as_str().filter(|_| !self.renames.is_empty()) {
+            let line = format!("proposals ourclub --batch {batch} --json");
+            let list = self.machines.attempt(member, &line).stdout;
+            let list: Value = serde_json::from_slice(&list).unwrap_or_default();
+            for operation in items(&list["operations"]) {
+                let names = vec![text(&operation["owner"])];
+                let part = Printed { person: member, step: self.model.step, names };
+                self.printed.entry(text(&operation["id"])).or_insert_with(|| vec![part]);
+            }
+        }
     }
 
     /// Begins a step of the model with a request. Returns false if it only repeats an earlier request.
@@ -339,6 +357,27 @@ impl Story {
         }
     }
 
+    /// Prints each report that differs with the compared program, on the shared machine and on those that are offline.
+    pub fn compare_programs(&mut self) {
+        if comparison::compared_program().is_none() {
+            return;
+        }
+
+        let keys = Vec::from_iter((0..self.members).map(key_name));
+        let mut ids = Vec::from_iter(self.printed.keys().map(String::as_str));
+        ids.sort_unstable();
+        let names = self.printed.values().flatten().flat_map(|printed| &printed.names);
+        let lines = comparison::list_reports(&keys, &ids, &names.map(String::as_str).collect());
+
+        let offline = (0..self.members).filter(|member| self.people[*member].is_offline);
+        for person in [ZOE].into_iter().chain(offline) {
+            for difference in self.machines.find_differences(person, &lines) {
+                println!("# This differs after step {}: {difference}", self.model.step);
+                self.differences += 1;
+            }
+        }
+    }
+
     pub fn come_back(&mut self, member: usize) {
         self.machines.come_back(member);
         self.forget_records();
@@ -378,7 +417,7 @@ impl Story {
     }
 
     /// All members meet, and approve what they are offered. Then the records have to agree with the model.
-    pub fn finish(mut self) {
+    pub fn finish(&mut self) {
         for member in 0..self.members {
             if self.people[member].is_offline {
                 self.come_back(member);
