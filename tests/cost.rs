@@ -10,6 +10,7 @@ use std::{
     cell::Cell,
     collections::VecDeque,
     io::{BufRead, BufReader},
+    ops::Range,
     path::Path,
     sync::{Arc, atomic::Ordering::Relaxed},
 };
@@ -22,19 +23,19 @@ use djdns_api::{
             ReadExcerpt, ReadHistory,
         },
     },
-    excerpt::{ExcerptQuery, ExcerptSubject, HistoryCursor, HistoryQuery},
+    excerpt::{ExcerptQuery, ExcerptSubject, HistoryCursor, HistoryFilter, HistoryQuery},
     history::HistoryRow,
 };
 use djdns_base::{id::Id, time::Moment};
 use djdns_daemon::handlers::session::NodeSession;
 use djdns_node::env::Environment;
-use djdns_page::name::Name;
+use djdns_page::name::{Name, Owner};
 use djdns_store::{disk::RealDisk, fake::FakeDisk};
 use djdns_sync::{Input, LookupTerms, Output, SyncEngine};
 use serde_json::{Value, json};
 use support::{
     daemon::{Home, program},
-    grown::{Grown, author},
+    grown::{Grown, NAMES, author},
     people::submission,
 };
 
@@ -238,6 +239,58 @@ fn whole_history(grown: &Grown, diff: bool) -> Vec<HistoryRow> {
         );
     }
     whole.rows
+}
+
+#[test]
+fn a_part_of_the_audit_log_equals_the_whole() {
+    let grown = in_memory();
+    let page = grown.grow(1, 50);
+    let audit = |times: Range<u64>| {
+        call(&grown, ReadAuditLog { page: "bench".to_owned(), first: 1, times }).0
+    };
+
+    // The waypoints are extended in two steps, and the hash chain runs through both.
+    let young = audit(0..u64::MAX);
+    (50..100).for_each(|n| grown.seal(&grown.change(&page, n)));
+    let whole = audit(0..u64::MAX);
+    assert!(whole.starts_with(&young) && whole.len() > 2 * 128, "{} rows", whole.len());
+
+    let times = Vec::from_iter(whole.iter().map(|row| row.time.unwrap()));
+    let mut before = None;
+    for (number, row) in (1..).zip(&whole) {
+        assert_eq!((row.number, row.chained_to(before)), (number, row.chain.clone()));
+        before = Some(row);
+    }
+
+    for (first, last) in [(0, 5), (120, 140), (128, 129), (200, 280), (270, whole.len() - 1)] {
+        let during = times[first]..times[last] + 1;
+        let expected = whole.iter().filter(|row| during.contains(&row.time.unwrap()));
+        assert_eq!(audit(during.clone()), Vec::from_iter(expected.cloned()), "{first}..={last}");
+    }
+    assert_eq!(audit(times[whole.len() - 1] + 1..u64::MAX), []);
+}
+
+#[test]
+fn the_history_of_a_name_comes_in_parts() {
+    let grown = in_memory();
+    let page = grown.grow(1, 2);
+    let changes = [7, 8, 7 + NAMES].map(|n| {
+        let change = grown.change(&page, n);
+        grown.seal(&change);
+        (change[0].id(), grown.node.page(&page).unwrap().page().seal())
+    });
+
+    let owner = Owner::parse("n7", &Name::parse("bench").unwrap()).unwrap();
+    let mut read = history(None, 3, false);
+    read.query.filter = HistoryFilter::Name(owner);
+    let mut query = read.query.clone();
+    let newest = call(&grown, read);
+    query.from = newest.next;
+    let oldest = call(&grown, ReadHistory { page: "bench".to_owned(), query });
+
+    let ids = Vec::from_iter(newest.rows.iter().chain(&oldest.rows).map(|row| row.id));
+    assert_eq!(ids, [changes[2].1, changes[2].0, changes[0].1, changes[0].0]);
+    assert!(oldest.next.is_none());
 }
 
 /// Parts of any size add up to the whole history, also while the page changes.
