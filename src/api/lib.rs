@@ -64,6 +64,7 @@ pub mod space;
 pub mod status;
 mod subject;
 pub mod successors;
+pub mod testing;
 pub mod text;
 pub mod timeline;
 pub mod totals;

@@ -36,32 +36,18 @@ pub enum PortalError {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PublicNamesProblem {
     /// No public name resolves, and the network may have a login page.
-    ///
-    /// Remedy: If you expect a login page here, run `djdns portal`.
     MayBePortal,
     /// Portal mode is on, so public names are not protected.
-    ///
-    /// Remedy: Log in to the network, and run `djdns portal --off`.
     PortalMode(PortalMode),
     /// Upstreams respond, but none with answers that can be validated.
-    ///
-    /// Remedy: Name another resolver in `upstreams`.
     NoValidAnswers,
     /// All upstreams respond with SERVFAIL, for different domains.
-    ///
-    /// Remedy: Check the resolvers' own connection to the internet.
     OnlyServfail { upstreams: Vec<String> },
     /// The last signed addresses from an upstream were all forged.
-    ///
-    /// Remedy: If that lasts, name an encrypted resolver in `upstreams`.
     Forging { upstream: String },
     /// An upstream answers queries for names, but not for the root's keys.
-    ///
-    /// Remedy: If that lasts, name another resolver in `upstreams`.
     KeysWithheld { upstream: String },
     /// Responses had wrong or missing signatures in this network. A broken domain causes that too, so it is no warning.
-    ///
-    /// Remedy: None is needed. djdns has refused these responses.
     AnswersRefused { count: u64, ago: Duration },
 }
 

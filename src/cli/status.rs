@@ -15,7 +15,7 @@ use djdns_api::{
         display_domain, member_batch,
         news::Notice,
         plain_text::format_list_item,
-        problem::{QUERY_LOG_IS_ON, describe_in_plain_words, listed_problems, summarize_health},
+        problem::{describe_health, describe_in_plain_words, listed_problems},
         review::standing,
         shell_word::quote_page_name,
     },
@@ -24,7 +24,7 @@ use djdns_base::{
     id::Id,
     time::Timestamp,
     util::{
-        people::DisplayWithNames,
+        message::Message,
         plural::{format_count, join_displayed, singular_or_plural},
     },
 };
@@ -359,7 +359,7 @@ fn collect_machine_notes(status: &NodeStatus, has_pages: bool) -> Vec<String> {
 /// The sentences about answers that failed validation.
 fn describe_bogus_answers(status: &NodeStatus) -> impl Iterator<Item = String> {
     let facts = status.problems.iter().filter_map(Problem::as_public_names);
-    facts.filter(|problem| problem.is_harmless()).map(|problem| problem.advice().fact)
+    facts.filter(|problem| problem.is_harmless()).map(|problem| problem.message().fact)
 }
 
 /// Peers and this machine, for `--details`.
@@ -455,8 +455,10 @@ fn render_summary_and_problems(
 ) -> Result<String> {
     let style = context.style;
     let problems = &status.problems;
-    let mut out =
-        style.paint(TextColor::Bold, &output::sanitize(&summarize_health(problems))) + "\n";
+    let mut out = style.paint(
+        TextColor::Bold,
+        &output::sanitize(&output::format_message(&describe_health(problems))),
+    ) + "\n";
 
     let mut pages = Vec::new();
     if !context.details && problems.iter().any(|problem| problem.area() == ProblemArea::Sealing) {
@@ -465,21 +467,22 @@ fn render_summary_and_problems(
         }
     }
     for problem in listed_problems(problems) {
-        let sentence = describe_sealing_problem(problem, &pages, known);
-        let sentence = sentence.unwrap_or_else(|| {
+        let message = describe_sealing_problem(problem, &pages, known);
+        let message = message.unwrap_or_else(|| {
             let people = known.people();
             if context.details {
-                problem.to_string_with_names(people)
+                problem.message(people)
             } else {
                 describe_in_plain_words(problem, people)
             }
         });
 
-        out += &style.paint(TextColor::Notice, &format_list_item(&sentence));
+        out +=
+            &style.paint(TextColor::Notice, &format_list_item(&output::format_message(&message)));
     }
 
-    if problems.iter().any(|problem| problem.kind == ProblemKind::QueryLogOn) {
-        out += &format_list_item(QUERY_LOG_IS_ON);
+    if let Some(note) = problems.iter().find(|problem| problem.kind == ProblemKind::QueryLogOn) {
+        out += &format_list_item(&output::format_message(&note.message(known.people())));
     }
 
     let cards = TerminalCardRenderer::new(known, style);
@@ -532,7 +535,7 @@ fn describe_sealing_problem(
     problem: &Problem,
     pages: &[PageMachines],
     known: &KeyNames,
-) -> Option<String> {
+) -> Option<Message> {
     let reader = known.reader();
     pages.iter().find_map(|PageMachines { page: name, seal, .. }| match &problem.kind {
         ProblemKind::SealPending(progress) if progress.page == *name => {
@@ -542,9 +545,10 @@ fn describe_sealing_problem(
                 clock::wall_clock_now().max(seal.due),
                 reader,
             )
+            .map(Message::from)
         }
         ProblemKind::SealBlocked(obstacle) if obstacle.page == *name => {
-            Some(standing::describe_obstacle(obstacle, reader).to_string())
+            Some(standing::describe_obstacle(obstacle, reader))
         }
         _ => None,
     })

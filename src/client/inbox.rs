@@ -2,7 +2,7 @@
 
 use djdns_api::{
     control::calls,
-    problem::{Problem, ProblemKind, Remedy},
+    problem::{Problem, ProblemKind},
     report::peers::OfferedPage,
 };
 use djdns_base::key::{PublicKey, RawKey, SecretKey};
@@ -11,10 +11,7 @@ use super::{Client, Inbox, Result, keys::ring::Keyring, signing};
 
 /// The problem of a page on which no node seals for a participant yet.
 pub fn unhosted_problem(page: &str) -> Problem {
-    let selector =
-        page.strip_suffix('.').filter(|name| !name.is_empty()).unwrap_or(page).to_owned();
     Problem::new(ProblemKind::KeyNotHosted { selector: page.to_owned() })
-        .with_remedy(Remedy::Host { selector })
 }
 
 impl Client {

@@ -11,7 +11,7 @@ use djdns_api::{
     inbox::SupersededProposal,
     people::{ProposalSetback, ProposalWithSetback},
     problem::{
-        DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind, Remedy,
+        DaemonProblem, InternalProblem, PeerProblem, Problem, ProblemArea, ProblemKind,
         steps::RemedyStep,
     },
     quorum::NextSigner,
@@ -106,7 +106,7 @@ fn find_awaited_own_seats(problems: &[Problem], keys: &[PublicKey]) -> Vec<Probl
             && owners.first.iter().any(|owner| keys.contains(owner))
         {
             let step = RemedyStep::TakeOverSeat { page: progress.page.to_string() };
-            if problems.iter().all(|other| !other.help().steps().contains(&step)) {
+            if problems.iter().all(|other| !other.actions().contains(&step)) {
                 let awaited = SeatProblem::AwaitsOtherMachine { page: progress.page.clone() };
                 found.push(InternalProblem::Seats(Box::new(awaited)).into());
             }
@@ -184,9 +184,7 @@ impl Client {
         let (keys, errors) =
             Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
-        node.problems.extend(
-            missing.map(|problem| Problem::from(problem).with_remedy(Remedy::RepairFromBackup)),
-        );
+        node.problems.extend(missing.map(Problem::from));
         let unusable =
             errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
         node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
@@ -217,7 +215,7 @@ impl Client {
             selector: removal.page.to_string(),
         });
         let news = news.chain(setbacks.iter().map(setback_problem));
-        node.problems.extend(news.map(|kind| Problem::new(kind).with_remedy(Remedy::ShowInbox)));
+        node.problems.extend(news.map(Problem::new));
         let old_keys = self.old_key_problems().into_iter();
         node.problems.extend(old_keys.map(InternalProblem::OldKey).map(Problem::from));
         node.problems.extend(self.seat_problems());

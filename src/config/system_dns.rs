@@ -42,7 +42,7 @@ pub struct SystemUpstreams {
 
 /// The failure to find any upstream resolver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, thiserror::Error)]
-#[error("{}", describe_no_upstream(.left_out))]
+#[error("{}", describe_no_upstream(.left_out).to_text())]
 pub struct NothingFound {
     pub left_out: Vec<LeftOut>,
 }

@@ -145,7 +145,7 @@ fn check_settings_text(
                 .ok()
                 .as_ref()
                 .and_then(unresolvable_contact_name)
-                .map(|name| explain_unusable_host_name(name).to_string()),
+                .map(|name| explain_unusable_host_name(name).to_text()),
         );
     }
     for page in written.public.keys() {

@@ -4,7 +4,7 @@ use djdns_api::{
     absence::{LockRemedy, LockWarning, SilentVoters},
     limits::{ABSENT_REMOVED_MAX, LOAN_NAMES_MAX},
     text::{
-        absence::{STRANDED_SEATS, UNLENT_SEATS_NOTE, absent_removal_command},
+        absence::{UNLENT_SEATS_NOTE, absent_removal_command, keep_stranded_seats},
         member_batch::URGENT_REMOVAL,
     },
     vote_flow::LoanSummary,
@@ -15,8 +15,8 @@ use maud::{Html, html};
 use super::{
     Console, OwnKey,
     form::CONSENT_FIELD,
-    markup::{StatusTone, build_url, format_count, render_untrusted_text, sentence_case},
-    message::{render_advice_body, render_message},
+    markup::{StatusTone, build_url, format_count, render_untrusted_text},
+    message::{render_message, render_terminal_fold, render_with_buttons},
     proposals::{hidden_field, render_signing_fields},
     ui,
 };
@@ -28,7 +28,7 @@ pub(crate) fn render_absence_warning(
     seats: &[OwnKey],
 ) -> Html {
     let page_id = standing.page_id.to_string();
-    let whole = warning.advice(&standing.page, console.people);
+    let whole = warning.message(&standing.page, console.people);
     let step = match &warning.step {
         LockRemedy::Remove(members) if !seats.is_empty() && members.len() >= ABSENT_REMOVED_MAX => {
             pruning_form(console, standing, members, seats)
@@ -46,11 +46,7 @@ pub(crate) fn render_absence_warning(
             } else {
                 html! {}
             };
-            return ui::notice(
-                StatusTone::Notice,
-                "",
-                render_advice_body(StatusTone::Notice, &whole, buttons),
-            );
+            return ui::notice(StatusTone::Notice, "", render_with_buttons(&whole, buttons));
         }
     };
 
@@ -58,7 +54,7 @@ pub(crate) fn render_absence_warning(
         p { (render_untrusted_text(&whole.fact)) "." }
         @if warning.has_unlent_seats { p { (UNLENT_SEATS_NOTE) "." } }
         (step)
-        @if warning.stranded_seats > 0 { (render_message(STRANDED_SEATS)) }
+        @if warning.stranded_seats > 0 { (render_terminal_fold(&[keep_stranded_seats().to_text()])) }
     };
     ui::notice(StatusTone::Notice, "Absent members can lock this club", body)
 }
@@ -71,11 +67,10 @@ pub(crate) fn silence_notice(
 ) -> Html {
     let page_id = standing.page_id.to_string();
     let view = |name: &str| build_url("page", &[("id", &page_id), ("show", name)]);
-    let whole = voters.advice(&standing.page, console.people);
+    let whole = voters.message(&standing.page, console.people);
 
     let body = html! {
-        p { (render_untrusted_text(&sentence_case(&whole.fact))) "." }
-        (render_message(&whole.remedy))
+        (render_message(&whole))
         p {
             a href=(view("people")) { "See the members" }
             @if voters.is_locked { " · " a href={ (view("settings")) "#renew" } { "Renew the club" } }

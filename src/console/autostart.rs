@@ -6,7 +6,7 @@ use maud::{Html, html};
 use super::{
     Console, form::TextInput, markup::StatusTone, proposals::hidden_field, ui::equivalent_command,
 };
-use crate::message::render_advice;
+use crate::message::render_notice;
 
 /// The user's settings for notices.
 #[derive(Clone, Debug)]
@@ -33,7 +33,7 @@ pub(crate) fn render_notice_settings(console: &Console<'_>) -> Html {
     let body = html! {
         form .stack method="post" action="do" {
             (form.render_form_name_field()) (hidden_field("act", "notices"))
-            @for problem in &state.problems { (render_advice(StatusTone::Notice, &problem.advice(console.people))) }
+            @for problem in &state.problems { (render_notice(StatusTone::Notice, &problem.message(console.people))) }
             @if !state.is_on {
                 p { "djdns can start each time you log in, and show a notice when something waits for you." }
             } @else if state.problems.is_empty() {

@@ -9,14 +9,10 @@ use std::sync::{
 };
 
 use djdns_api::text::capitalize;
+use djdns_base::util::message::Message;
 use maud::{Html, html};
 
-use super::{
-    Console, FormFields, OwnKey,
-    markup::render_sentence,
-    message::{Message, respell},
-    ui,
-};
+use super::{Console, FormFields, OwnKey, markup::render_sentence, message::MessageLayout, ui};
 
 /// The field that has a question to which the user has said yes. A form can have several.
 pub(super) const CONSENT_FIELD: &str = "consent";
@@ -32,7 +28,7 @@ pub struct RefusedForm {
     input: FormFields,
     field: Option<String>,
     message: String,
-    /// Whether the frame has to show the message, because a field cannot have a fold.
+    /// Whether the frame has to show the message, because a field cannot have a fold or a button.
     has_details: bool,
     is_shown: AtomicBool,
     /// The question of consent at which the action has stopped.
@@ -45,7 +41,7 @@ pub struct RefusedForm {
 
 impl RefusedForm {
     /// Keeps the input, except secrets. `field` is the field that the error is about.
-    pub fn new(input: &FormFields, field: Option<String>, message: &str) -> RefusedForm {
+    pub fn new(input: &FormFields, field: Option<String>, message: &Message) -> RefusedForm {
         let mut secrets = SECRET_FIELDS.to_vec();
         secrets.retain(|(name, _)| !input.get_untrimmed(name).is_empty());
         let input = FormFields(
@@ -56,10 +52,10 @@ impl RefusedForm {
                 .cloned()
                 .collect(),
         );
+        let has_details =
+            message.steps().any(|step| step.is_for_terminal() || step.action_data().is_some());
         // Errors are written to follow "error: ".
-        let message = Message::parse(message);
-        let has_details = !message.details.is_empty();
-        let message = capitalize(&message.to_text());
+        let message = capitalize(&MessageLayout::new(message).to_text());
         RefusedForm {
             input,
             field,
@@ -83,7 +79,7 @@ impl RefusedForm {
         Some(html! {
             form .stack method="post" action="do" {
                 @for (name, value) in &self.input.0 { input type="hidden" name=(name) value=(value); }
-                p { strong { (render_sentence(&respell(question))) } }
+                p { strong { (render_sentence(question)) } }
                 @for (name, label) in &self.secrets {
                     (ui::labelled_field(label, html! { input type="password" name=(name) autocomplete="off" required; }, "", ""))
                 }

@@ -7,8 +7,9 @@ use maud::{DOCTYPE, Html, html};
 use super::{
     ActionNotes, ActionReport, ConsoleRoute, ConsoleView, FeatureView, NavigationPlacement, hooks,
     markup::{StatusTone, render_sentence, sanitize, sentence_case},
-    message::{Message, UNWORDED_FACT, render_details_fold, render_message, render_paragraphs},
-    ui::{Icon, command_toggle, icon, notice},
+    message::{MessageLayout, render_terminal_fold, render_text, render_with_buttons},
+    remedies::render_safe_buttons,
+    ui::{Icon, collapsible, command_toggle, icon, notice},
 };
 
 /// The navigation. Seven entries fit in one row on a phone.
@@ -139,17 +140,17 @@ impl ViewFrame<'_> {
 
 /// The first line of the result is the headline. Warnings have their own box, so that they do not look like a success.
 fn render_action_outcome(report: &ActionReport) -> Html {
-    let result = Message::parse(&report.result);
+    let result = MessageLayout::new(&report.result);
     let text = result.to_text();
     let mut lines = text.lines().map(str::trim);
     let headline = lines.next().unwrap_or_default();
     let headline = if report.succeeded { headline.to_owned() } else { sentence_case(headline) };
 
     let ActionNotes { remarks, warnings, details } = &report.notes;
-    let remarks: Vec<Message> = remarks.iter().map(|remark| Message::parse(remark)).collect();
-    let folded = remarks.iter().flat_map(|remark| &remark.details);
-    let details: Vec<String> =
-        result.details.iter().chain(folded).chain(details).cloned().collect();
+    let remarks: Vec<MessageLayout> = remarks.iter().map(MessageLayout::new).collect();
+    let for_terminal =
+        [&result].into_iter().chain(&remarks).flat_map(|layout| &layout.for_terminal);
+    let for_terminal: Vec<String> = for_terminal.cloned().collect();
     let question = report.refused.as_ref().and_then(|form| form.render_question());
     let tone = match question {
         Some(_) => StatusTone::Notice,
@@ -158,9 +159,15 @@ fn render_action_outcome(report: &ActionReport) -> Html {
     };
     let body = html! {
         @for line in lines { p { (render_sentence(line)) } }
-        (render_paragraphs(remarks.iter().flat_map(|remark| &remark.lines).filter(|line| *line != UNWORDED_FACT)))
-        @if let Some(question) = question { (question) }
-        (render_details_fold(&details))
+        @for remark in &remarks { (render_text(&remark.to_text())) }
+        @match question {
+            Some(question) => { (question) }
+            None => { (render_safe_buttons(&report.result, true)) }
+        }
+        (render_terminal_fold(&for_terminal))
+        @if !details.is_empty() {
+            (collapsible("Details", html! { @for note in details { (render_text(&note.to_text())) } }))
+        }
         @if !report.command.is_empty() { (command_toggle(&report.command)) }
     };
     html! {
@@ -172,7 +179,7 @@ fn render_action_outcome(report: &ActionReport) -> Html {
                 }
             }
             @for warning in warnings {
-                (notice(StatusTone::Notice, "", render_message(warning)))
+                (notice(StatusTone::Notice, "", render_with_buttons(warning, render_safe_buttons(warning, true))))
             }
         }
     }
@@ -207,9 +214,9 @@ mod tests {
     fn a_warning_does_not_look_like_a_success() {
         let report = ActionReport {
             succeeded: true,
-            result: "You founded club.\nIt has 2 participants.".to_owned(),
+            result: "You founded club.\nIt has 2 participants.".into(),
             notes: ActionNotes {
-                warnings: vec!["the key of <b> is public".to_owned()],
+                warnings: vec!["the key of <b> is public".into()],
                 ..ActionNotes::default()
             },
             ..ActionReport::default()

@@ -11,7 +11,7 @@ use maud::{Html, html};
 
 use super::{
     markup::{build_url, format_number, render_untrusted_text},
-    message::render_message,
+    message::render_text,
     ui,
     ui::equivalent_command,
 };
@@ -47,7 +47,7 @@ pub(super) fn render_hierarchy_card(
     }
 
     let body = html! {
-        @for followed in &hierarchy.trees { (render_message(&tree::summarize_tree(followed))) }
+        @for followed in &hierarchy.trees { (render_text(&tree::summarize_tree(followed))) }
         (render_nested_lists(&rows[..rows.len().min(ROWS_SHOWN)], now))
         @if rows.len() > ROWS_SHOWN { p .dim { "The first " (ROWS_SHOWN) " of " (format_number(rows.len())) ". Search for the other pages." } }
         (equivalent_command(&["page", "list", "--tree"]))

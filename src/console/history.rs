@@ -10,7 +10,7 @@ use djdns_api::{
     report::{PageSummary, history::RowKind},
     review::{FinalChange, Timeline},
     sentence::ChangeReview,
-    text::{display_domain_ascii, display_page_name},
+    text::{display_domain, display_domain_ascii, display_page_name},
     timeline::UnseenChanges,
 };
 use djdns_base::id::Id;
@@ -27,7 +27,6 @@ use super::{
         StatusTone, build_url, format_count, format_number, render_domain_name, render_timestamp,
         render_untrusted_text, strip_root_dot,
     },
-    message::respell,
     proposals::{
         ReviewsById, SentenceRenderer, VotingContext, hidden_field, render_details,
         render_votes_and_details,
@@ -220,7 +219,7 @@ fn render_event_log(
         let owner = Owner::parse(name, &page.name).map_err(ClientError::refused)?;
         let title = format!(
             "Changes of {}",
-            respell(&display_domain_ascii(owner.at(&page.name).map_err(ClientError::refused)?))
+            display_domain(owner.at(&page.name).map_err(ClientError::refused)?)
         );
         let options = HistoryOptions { diff: false, limit: Some(NAME_EVENTS_SHOWN) };
         let rows = HistoryPager::new(&id, &options)
@@ -255,7 +254,7 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
     let people = console.people;
     let describe = |id: Id, tense: ChangeTense, summary: String| match reviews.get(id) {
         Some(review) => voice.render_proposal_sentence(&ChangeReview { tense, ..review.clone() }),
-        None => render_untrusted_text(&respell(&summary)),
+        None => render_untrusted_text(&summary),
     };
     let in_words = |contents: &HistoryRowContents| match contents {
         HistoryRowContents::Operation { subject, .. } => Some(subject.in_plain_words(people)),

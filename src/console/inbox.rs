@@ -9,7 +9,7 @@ use djdns_api::{
     sentence::ChangeReview,
     text::{review::standing, sentence::ReaderContext},
 };
-use djdns_base::util::{advice::Advice, sort::CompactSort};
+use djdns_base::util::{message::Message, sort::CompactSort};
 use djdns_client::{Id, Inbox, PageInbox, Petition, PetitionState, PublicKey, Result};
 use maud::{Html, html};
 
@@ -19,7 +19,6 @@ use super::{
         StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text, strip_root_dot,
     },
-    message::respell,
     proposals,
     proposals::{
         ReviewsById, SentenceRenderer, VotableItem, VotingContext, hidden_field,
@@ -30,7 +29,7 @@ use super::{
         page_header, row,
     },
 };
-use crate::message::render_advice;
+use crate::message::render_notice;
 
 /// The user's requests that are listed (choice: a screen).
 const REQUESTS_SHOWN: usize = 10;
@@ -180,7 +179,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
         own_keys(console).iter().filter(|own| own.public == inbox.key).cloned().collect();
     let people = console.people;
     let reader = ReaderContext::new(people);
-    let unsealed: Vec<Advice> =
+    let unsealed: Vec<Message> =
         inbox.obstacles.iter().map(|data| standing::describe_obstacle(data, reader)).collect();
     html! {
         @for page in &inbox.unhosted {
@@ -193,7 +192,7 @@ fn render_key_notices(console: &mut Console<'_>, inbox: &Inbox) -> Html {
                 (equivalent_command(&["host", strip_root_dot(page)]))
             })))
         }
-        @for why in &unsealed { (console.render_dismissible(&why.fact, render_advice(StatusTone::Notice, why))) }
+        @for why in &unsealed { (console.render_dismissible(&why.fact, render_notice(StatusTone::Notice, why))) }
         (render_removal_notices(console, &inbox.removed))
     }
 }
@@ -312,7 +311,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.render_proposal_purpose(review)) }
-            None => { "You asked to " (render_untrusted_text(&respell(&one.describe_goal()))) }
+            None => { "You asked to " (render_untrusted_text(&one.describe_goal())) }
         }
     };
     let about = html! {

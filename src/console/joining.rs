@@ -7,7 +7,7 @@ use djdns_api::{
     seats::SeatProblem,
     text::seats::describe_loan_preview,
 };
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::message::Message};
 use djdns_client::{
     Petition, PetitionState, ProposalState, Result, signing::fetch_draft_unchecked,
 };
@@ -19,7 +19,7 @@ use super::{
         StatusTone, build_url, render_domain_name, render_sentence, render_untrusted_text,
         sanitize, strip_root_dot,
     },
-    message::{Message, render_details_fold, render_message},
+    message::{MessageLayout, render_message, render_terminal_fold},
     proposals::{hidden_field, render_signing_fields},
     remedies::render_remedy_buttons,
     ui::{self, Icon, equivalent_command, icon},
@@ -37,7 +37,7 @@ pub struct PendingJoin {
     /// Whether the console hosts the page after the admission, without another form.
     pub is_automatic: bool,
     /// Why the console has stopped working on the request.
-    pub failure: Option<String>,
+    pub failure: Option<Message>,
     /// The requested name, if the request was not sent because a member has that name.
     pub taken_name: Option<String>,
 }
@@ -92,29 +92,29 @@ struct JoinStepProgress {
     step: JoinStep,
     /// The event that the step waits for, or why the step has failed.
     words: String,
-    details: Vec<String>,
+    for_terminal: Vec<String>,
     has_failed: bool,
 }
 
 impl JoinStepProgress {
     fn waiting_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
-        JoinStepProgress { step, words: words.into(), details: Vec::new(), has_failed: false }
+        JoinStepProgress { step, words: words.into(), for_terminal: Vec::new(), has_failed: false }
     }
 
     fn failed_at(step: JoinStep, words: impl Into<String>) -> JoinStepProgress {
-        JoinStepProgress { step, words: words.into(), details: Vec::new(), has_failed: true }
+        JoinStepProgress { step, words: words.into(), for_terminal: Vec::new(), has_failed: true }
     }
 
     /// Takes its words from a message of the client.
-    fn with_message(self, message: &str) -> JoinStepProgress {
-        let message = Message::parse(message);
-        JoinStepProgress { words: message.to_text(), details: message.details, ..self }
+    fn with_message(self, message: &Message) -> JoinStepProgress {
+        let layout = MessageLayout::new(message);
+        JoinStepProgress { words: layout.to_text(), for_terminal: layout.for_terminal, ..self }
     }
 
     /// Names this machine's setting instead, if the step waits because the system refuses to send.
     fn explain_if_sending_blocked(self, console: &mut Console<'_>) -> JoinStepProgress {
         match console.client.find_send_denied_problem() {
-            Some(problem) => self.with_message(&problem.to_string()),
+            Some(problem) => self.with_message(&problem.message(console.people)),
             None => self,
         }
     }
@@ -287,7 +287,7 @@ pub(crate) fn steps_view(console: &mut Console<'_>, query: &FormFields) -> Resul
                             @if *step < progress.step { span .visually-hidden { ": done" } }
                             @if is_current {
                                 @for line in progress.words.lines() { p .dim { (render_sentence(line)) } }
-                                (render_details_fold(&progress.details))
+                                (render_terminal_fold(&progress.for_terminal))
                                 @if *step == JoinStep::Decide && !progress.has_failed {
                                     p .dim { "If you are asked, your key begins with " (founding::key_comparison_code(&join.key)) }
                                 }
@@ -339,11 +339,11 @@ pub(crate) fn explain_failed_loan(
     page: &str,
     lender: PublicKey,
     delegate: &str,
-) -> String {
+) -> Message {
     let member = console.client.find_member_by_name(page, delegate);
     match member.and_then(|member| console.client.preview_seat_loan(page, lender, member)) {
-        Ok(preview) => describe_loan_preview(&preview, console.people).to_string(),
-        Err(error) => error.to_string(),
+        Ok(preview) => describe_loan_preview(&preview, console.people),
+        Err(error) => error.message(),
     }
 }
 

@@ -82,7 +82,7 @@ pub(crate) fn render_loan_notices(console: &mut Console<'_>) -> Html {
 
         for loan in &standing.loans {
             for fault in &loan.faults {
-                let fact = sentence_case(&fault.advice(&standing.page, console.people).fact);
+                let fact = sentence_case(&fault.message(&standing.page, console.people).fact);
                 let body = html! { p { (render_untrusted_text(&fact)) ". " a href=(people) { "Change your loan" } } };
                 let subject = format!("{} {}", loan.id, fault.subject());
                 notices.push(

@@ -69,7 +69,9 @@ use std::sync::Arc;
 pub(crate) use autostart::NoticeSettingsState;
 use djdns_api::report::PageSummary;
 pub(crate) use djdns_base::util::people::DisplayNames;
-use djdns_base::{features::FeatureList, id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{
+    features::FeatureList, id::Id, key::PublicKey, time::Timestamp, util::message::Message,
+};
 use djdns_client::{
     Client, ClientError, ErrorKind, Result,
     returning::unfinished::UnfinishedReturn,
@@ -140,8 +142,8 @@ pub struct ActionReport {
     /// The equivalent command, as it is typed in a shell. Empty if the form was invalid.
     pub command: String,
     pub succeeded: bool,
-    /// The result or the error, in lines.
-    pub result: String,
+    /// The result or the error.
+    pub result: Message,
     pub notes: ActionNotes,
     /// The form, if it was refused.
     pub refused: Option<Arc<RefusedForm>>,
@@ -154,11 +156,11 @@ pub struct ActionReport {
 /// The notes of an action.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ActionNotes {
-    /// Shown with the result. A remark may have several lines.
-    pub remarks: Vec<String>,
-    pub warnings: Vec<String>,
+    /// Shown with the result.
+    pub remarks: Vec<Message>,
+    pub warnings: Vec<Message>,
     /// Folded away.
-    pub details: Vec<String>,
+    pub details: Vec<Message>,
 }
 
 /// A page of the console.
@@ -305,7 +307,7 @@ impl ConsoleView {
     fn with_failure(self, failure: Option<ClientError>) -> ConsoleView {
         let Some(failure) = failure else { return self };
 
-        let cause = message::render_message(&failure.to_string());
+        let cause = message::render_message(&failure.message());
         let notice = ui::notice(markup::StatusTone::Bad, "A part of this view is missing", cause);
         ConsoleView { main: html! { (notice) (self.main) }, ..self }
     }
@@ -386,7 +388,10 @@ impl<'s> Console<'s> {
         let waiting = inbox::count_waiting_items(self) + successors::count_waiting(self);
         let (status, view) = match view {
             Ok(view) => (200, view.with_failure(self.failure.take())),
-            Err(error) => (http_status_for_error(error.kind()), render_error_view(&error)),
+            Err(error) => (
+                http_status_for_error(error.kind()),
+                render_error_view(&error, self.keys.is_some()),
+            ),
         };
         let is_refused = self.report.as_ref().is_some_and(|report| !report.succeeded);
         // An error that stands at its field is not repeated above the view.
@@ -454,10 +459,12 @@ fn http_status_for_error(kind: ErrorKind) -> u16 {
     }
 }
 
-fn render_error_view(error: &ClientError) -> ConsoleView {
+fn render_error_view(error: &ClientError, can_act: bool) -> ConsoleView {
+    let failure = error.message();
+    let buttons = remedies::render_safe_buttons(&failure, can_act);
     let main = html! {
         h1 { "That did not work" }
-        (ui::notice(markup::StatusTone::Bad, "", message::render_message(&error.to_string())))
+        (ui::notice(markup::StatusTone::Bad, "", message::render_with_buttons(&failure, buttons)))
         p { a .button .secondary href="./" { "Go to Home" } }
     };
     ConsoleView::new("Failed", main)

@@ -23,7 +23,7 @@ use super::{
     proposals::SentenceRenderer,
     ui::{Icon, avatar, collapsible, icon_tile, progress_bar, row, status_dot},
 };
-use crate::message::render_advice;
+use crate::message::render_notice;
 
 /// A machine that signed within this many seconds without being connected has only just left (choice: the daemon counts
 /// it as present for a minute).
@@ -206,7 +206,7 @@ pub(crate) fn render_seal_progress(console: &Console<'_>, seal: &NextSealStatus)
 
     html! {
         ul .rows .seal { (row(picture, title, about, html! {})) }
-        @if let Some(why) = &obstacle { (render_advice(StatusTone::Notice, why)) }
-        @if let Some(why) = &delay { (render_advice(StatusTone::Dim, why)) }
+        @if let Some(why) = &obstacle { (render_notice(StatusTone::Notice, why)) }
+        @if let Some(why) = &delay { (render_notice(StatusTone::Dim, why)) }
     }
 }

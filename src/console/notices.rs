@@ -4,23 +4,23 @@
 
 use djdns_api::{
     problem::{
-        DaemonProblem, InternalProblem, OtherProblem, PeerProblem, Problem, ProblemKind, Remedy,
-        Severity,
-        block::BlockProblem,
-        steps::{ProblemHelp, RemedyStep},
-        stop::PageStall,
+        InternalProblem, OtherProblem, PeerProblem, Problem, ProblemKind, Severity,
+        block::BlockProblem, stop::PageStall,
     },
     seats::SeatProblem,
     text::display_page_name,
 };
-use djdns_base::{id::Id, util::advice::Advice};
+use djdns_base::{
+    id::Id,
+    util::message::{Message, message},
+};
 use maud::{Html, html};
 
 use super::{
     Console,
     joining::explain_failed_loan,
     markup::{StatusTone, is_blank},
-    message::render_advice_body,
+    message::render_with_buttons,
     proposals::hidden_field,
     remedies::render_remedy_buttons,
     ui,
@@ -64,25 +64,26 @@ pub(crate) fn is_dismissed(console: &Console<'_>, problem: &Problem) -> bool {
 /// The notice about a problem, with its buttons. An error cannot be dismissed.
 pub(crate) fn render_problem_notice(console: &mut Console<'_>, problem: &Problem) -> Html {
     let tone = tone_for_problem(problem);
-    let mut advice = problem.advice(console.people);
+    let mut message = problem.message(console.people);
     if let ProblemKind::PageMissing { name, is_out_of_space: false, .. } = &problem.kind {
-        let fact = format!(
-            "{} has not arrived yet, so its names do not work. djdns continues to look for it",
-            display_page_name(name)
-        );
-        advice = Advice::new(fact, advice.to_string());
+        let name = display_page_name(name);
+        message = message!(
+            "{name} has not arrived yet, so its names do not work. djdns continues to look for it"
+        )
+        .then(message);
     }
 
     if let Some(InternalProblem::Seats(seat)) = problem.as_internal()
         && let SeatProblem::NotLent { page, delegate } = &**seat
         && let Some(own) = console.own_participant_keys(&page.to_string()).first()
     {
-        advice.fact += "\n";
-        advice.fact += &explain_failed_loan(console, &page.to_string(), own.public, delegate);
+        let cause = explain_failed_loan(console, &page.to_string(), own.public, delegate);
+        let fact = std::mem::take(&mut message.fact);
+        message = Message::new(fact).then(cause).then(message);
     }
 
     let title = if tone == StatusTone::Bad { "Something is wrong on this machine" } else { "" };
-    let body = render_advice_body(tone, &advice, render_remedy_buttons(console, problem));
+    let body = render_with_buttons(&message, render_remedy_buttons(console, problem));
     let notice = ui::notice(tone, title, body);
     if problem.severity == Severity::Error || is_dismissed(console, problem) {
         notice
@@ -93,53 +94,12 @@ pub(crate) fn render_problem_notice(console: &mut Console<'_>, problem: &Problem
 
 /// A problem is a warning only if it asks the user to do something.
 pub(crate) fn tone_for_problem(problem: &Problem) -> StatusTone {
-    use ProblemKind::*;
-    let asks = match &problem.remedy {
-        _ if matches!(
-            problem.as_internal(),
-            Some(
-                InternalProblem::Stop(_)
-                    | InternalProblem::Block(_)
-                    | InternalProblem::OldKey(_)
-                    | InternalProblem::Notices(_)
-            )
-        ) =>
-        {
-            true
-        }
-        None if let ProblemHelp::Steps(steps) = problem.help()
-            && steps.iter().any(|step| !matches!(step, RemedyStep::Open(_))) =>
-        {
-            true
-        }
-        Some(Remedy::ShowPeers | Remedy::ShowAttestations { .. }) => false,
-        Some(_) => true,
-        None if problem.as_public_names().is_some() => true,
-        None if matches!(
-            problem.as_internal(),
-            Some(InternalProblem::SilentVoters { .. } | InternalProblem::SubpagesLeftOut { .. })
-        ) =>
-        {
-            true
-        }
-        None => matches!(
-            problem.kind,
-            PageAlmostTooLarge { .. }
-                | SealAfterClock { .. }
-                | ClockDiffers { .. }
-                | SiteInvalid { .. }
-                | UpstreamLoop { .. }
-                | SignaturesStripped { .. }
-                | Daemon(DaemonProblem::FirewallBlocks { .. })
-                | Peers(PeerProblem::SendsRefused { .. } | PeerProblem::BroadcastsRefused { .. })
-        ),
-    };
     match problem.severity {
-        _ if matches!(problem.kind, PageMissing { is_out_of_space: false, .. }) => {
+        _ if matches!(problem.kind, ProblemKind::PageMissing { is_out_of_space: false, .. }) => {
             StatusTone::Notice
         }
         Severity::Error => StatusTone::Bad,
-        Severity::Warning if asks => StatusTone::Notice,
+        Severity::Warning if problem.needs_user() => StatusTone::Notice,
         _ => StatusTone::Dim,
     }
 }
@@ -220,12 +180,9 @@ mod tests {
     #[test]
     fn only_a_problem_that_asks_is_a_warning() {
         let silent = Problem::new(ProblemKind::ServiceNotListening { service: club(), port: 80 });
-        assert_eq!(
-            tone_for_problem(&silent.with_remedy(Remedy::Unshare { service: club() })),
-            StatusTone::Notice
-        );
+        assert_eq!(tone_for_problem(&silent), StatusTone::Notice);
         let alone = Problem::new(ProblemKind::LightCopyWithoutPeer { page: club() });
-        assert_eq!(tone_for_problem(&alone.with_remedy(Remedy::ShowPeers)), StatusTone::Dim);
+        assert_eq!(tone_for_problem(&alone), StatusTone::Dim);
         let refused = PeerProblem::BroadcastsRefused { cause: String::new() };
         assert_eq!(tone_for_problem(&refused.into()), StatusTone::Notice);
         assert_eq!(tone_for_problem(&Problem::new(ProblemKind::DiskFull)), StatusTone::Bad);

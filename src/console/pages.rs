@@ -19,7 +19,6 @@ use super::{
         StatusTone, badge, build_url, format_count, format_number, is_blank, render_domain_name,
         render_untrusted_text,
     },
-    message::Message,
     proposals::hidden_field,
     ui::{self, Icon, equivalent_command, icon},
 };
@@ -224,7 +223,7 @@ fn render_light_copies(copies: &[&LightCopyReport]) -> Html {
         };
         let details = html! {
             "light copy: peers send the parts that queries need"
-            @if !remarks.is_empty() { " · " (render_untrusted_text(&Message::parse(&remarks).to_text())) }
+            @if !remarks.is_empty() { " · " (render_untrusted_text(&remarks)) }
         };
         ui::row(tile, html! { (render_untrusted_text(&title(page))) }, details, html! {})
     };

@@ -7,11 +7,7 @@ use djdns_api::{
         peers::Peer,
     },
 };
-use djdns_base::{
-    key::PublicKey,
-    time::lasted,
-    util::{advice::Advice, plural::join_displayed},
-};
+use djdns_base::{key::PublicKey, time::lasted, util::plural::join_displayed};
 use djdns_beacon::PeerSource;
 use djdns_client::Result;
 use maud::{Html, html};
@@ -28,7 +24,7 @@ use super::{
         labelled_field, notice, page_header, row, status_dot,
     },
 };
-use crate::message::render_advice;
+use crate::message::render_notice;
 
 /// Connections that are listed (choice: a readable number).
 const ROWS_SHOWN: usize = 100;
@@ -42,7 +38,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
             let main = html! {
                 (header)
                 @if super::welcome::is_daemon_running(console) {
-                    (render_advice(StatusTone::Dim, &Advice::quoting(&why)))
+                    (render_notice(StatusTone::Dim, &why.message()))
                 } @else {
                     (super::welcome::render_daemon_stopped_warning(console))
                 }
@@ -105,7 +101,7 @@ fn render_own_reachability(console: &Console<'_>, peers: &PeerList) -> Html {
     };
     let body = html! {
         ul .rows { (row(icon_tile(symbol, tone), html! { (title) }, html! { (meaning) }, html! {})) }
-        @for problem in &peers.problems { (render_advice(StatusTone::Dim, &problem.advice(console.people))) }
+        @for problem in &peers.problems { (render_notice(StatusTone::Dim, &problem.message(console.people))) }
         (collapsible("Details", facts))
     };
     card("This machine", html! {}, body)

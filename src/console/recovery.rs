@@ -8,7 +8,7 @@ use maud::{Html, html};
 use super::{
     Console, ConsoleView, OwnKey,
     markup::{StatusTone, render_untrusted_text, sanitize},
-    message::render_message,
+    message::render_text,
     proposals::hidden_field,
     ui,
     ui::equivalent_command,
@@ -135,7 +135,7 @@ fn render_resume_replacement_form(
 
     html! {
         form .stack method="post" action="do" {
-            ul { @for problem in left { li { (render_message(&problem.advice().fact)) } } }
+            ul { @for problem in left { li { (render_text(&problem.message().fact)) } } }
             @for (n, selector) in undecided.enumerate() { (theft_question(n, selector, selector)) }
             @for (n, page) in (questions..).zip(unsearched) { (light_copy_question(n, &djdns_api::text::display_domain(page))) }
             (form.render_form_name_field()) (form.render_signing_fields(keys))

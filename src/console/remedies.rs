@@ -1,7 +1,8 @@
-//! The buttons for the steps that help against a problem.
+//! The buttons for the steps of problems, failures and warnings.
 //!
-//! A form names its step by a hash. The action looks that hash up among the problems of that moment, so a button in an old view
-//! does nothing once its problem is solved.
+//! The form for a problem names its step by a hash. The action looks that hash up among the problems of that moment, so a button in an
+//! old view does nothing once its problem is solved. Nothing can confirm that a failure still holds, so it only gets the buttons that
+//! are always safe.
 
 #[cfg(test)]
 mod tests;
@@ -13,7 +14,11 @@ use djdns_api::{
     },
     text::{display_domain, grants::describe_stored_access},
 };
-use djdns_base::{id::Id, time::lasted};
+use djdns_base::{
+    id::Id,
+    time::lasted,
+    util::message::{Message, StepAction},
+};
 use maud::{Html, html};
 
 use super::{
@@ -24,26 +29,52 @@ use super::{
 };
 
 pub(crate) fn step_id(step: &RemedyStep) -> Id {
-    Id::hash(&[format!("{step:?}").as_bytes()])
+    Id::hash(&[StepAction::from(step.clone()).0.as_bytes()])
 }
 
-/// A button for each step of a problem. A read-only console has only those that lead to a view.
+/// A button for each action of a problem. A read-only console has only those that lead to a view.
 pub(crate) fn render_remedy_buttons(console: &mut Console<'_>, problem: &Problem) -> Html {
+    render_buttons(&problem.actions(), &mut |step| {
+        console.keys?;
+        let id = step_id(step);
+        let signers = find_signers(console, step);
+        let form = console.form_state(&format!("remedy-{id}"));
+        Some(html! {
+            (form.render_form_name_field())
+            (hidden_field("step", &id))
+            (form.render_signing_fields(&signers))
+        })
+    })
+}
+
+/// The buttons of a failure or a warning. Without `can_act` they only lead to views.
+pub(crate) fn render_safe_buttons(message: &Message, can_act: bool) -> Html {
+    let steps: Vec<RemedyStep> = message.steps().filter_map(RemedyStep::of).collect();
+    render_buttons(&steps, &mut |step| {
+        (can_act && step.is_always_safe())
+            .then(|| hidden_field("safe-step", &StepAction::from(step.clone()).0))
+    })
+}
+
+/// `fields` gives the fields of a step's form, or `None` if the step gets no button.
+fn render_buttons(
+    steps: &[RemedyStep],
+    fields: &mut dyn FnMut(&RemedyStep) -> Option<Html>,
+) -> Html {
     let mut buttons = Vec::new();
-    for step in problem.help().steps() {
-        let is_secondary = !buttons.is_empty();
+    for (n, step) in steps.iter().enumerate() {
+        if steps[..n].contains(step) {
+            continue;
+        }
+
         let label = render_untrusted_text(&label_step(step));
         if let RemedyStep::Open(place) = step {
             buttons.push(html! { a .button .small .secondary href=(place_url(place)) { (label) } });
-        } else if console.keys.is_some() {
-            let id = step_id(step);
-            let signers = find_signers(console, step);
-            let form = console.form_state(&format!("remedy-{id}"));
+        } else if let Some(fields) = fields(step) {
+            let is_secondary = !buttons.is_empty();
             buttons.push(html! {
                 form .cluster method="post" action="do" {
-                    (form.render_form_name_field())
-                    (hidden_field("step", &id))
-                    (form.render_signing_fields(&signers))
+                    (fields)
                     button .small .secondary[is_secondary] name="act" value="remedy" { (label) }
                 }
             });

@@ -10,7 +10,6 @@ use super::{
     markup::{
         StatusTone, badge, format_count, format_number, render_untrusted_text, strip_root_dot,
     },
-    message::respell,
     proposals::{SentenceRenderer, contents, hidden_field, render_details},
     ui::{Icon, back_link, empty_state, equivalent_command, icon, labelled_field, page_header},
 };
@@ -112,7 +111,7 @@ fn render_request_row(
     is_checked: Option<bool>,
 ) -> Html {
     let sentence = review.map_or_else(
-        || render_untrusted_text(&respell(&request.describe_goal())),
+        || render_untrusted_text(&request.describe_goal()),
         |review| voice.render_proposal_sentence(review),
     );
     // The badge says enough about a routine request.

@@ -4,18 +4,17 @@ use djdns_api::{
     seats::{DepartureForecast, SeatLoanProblem},
     text::{display_domain, member_batch, seats as text},
 };
-use djdns_base::{key::PublicKey, util::advice::Advice};
+use djdns_base::key::PublicKey;
 use maud::{Html, html};
 
 use super::{
     Console, OwnKey,
     form::{FormState, TextInput},
     markup::StatusTone,
-    message::render_message,
+    message::{render_message, render_notice, render_text},
     proposals::{hidden_field, render_signing_fields},
     ui::equivalent_command,
 };
-use crate::message::render_advice;
 
 /// The field at which a form stops before a departure, if members have vanished.
 pub(super) const VANISHED_FIELD: &str = "vanished";
@@ -51,7 +50,7 @@ pub(crate) fn render_sections(
 
     let people = console.people;
     let club = display_domain(&overview.page);
-    let line = |tone, line: String| render_advice(tone, &Advice::from(line));
+    let line = |tone, line: String| render_notice(tone, &line.into());
     let warnings = html! {
         @for node in &overview.concentrated { (line(StatusTone::Notice, text::describe_powerful_node(node, &overview.page, people))) }
         @for node in &overview.powerful { (line(StatusTone::Dim, text::describe_powerful_node(node, &overview.page, people))) }
@@ -65,9 +64,9 @@ pub(crate) fn render_sections(
         }
     };
     let own_seat = html! {
-        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (render_message(&borrowed)) }
+        @if let Some(borrowed) = text::describe_borrowed_seats(&overview) { (render_text(&borrowed)) }
         @for loan in &overview.own {
-            (render_message(&text::describe_own_loan(loan, &overview, people)))
+            (render_text(&text::describe_own_loan(loan, &overview, people)))
             @if let Some(own) = keys.iter().find(|own| own.public == loan.lender) {
                 form .cluster method="post" action="do" {
                     (hidden_field("page", page)) (render_signing_fields(std::slice::from_ref(own)))
@@ -84,7 +83,7 @@ pub(crate) fn render_sections(
     let before_leaving = html! {
         @for departure in &departures {
             (super::ui::collapsible("Before you leave or lend in turn", html! {
-                (render_message(&text::describe_departure(departure, people).to_string()))
+                (render_message(&text::describe_departure(departure, people)))
                 p { "If you lend in turn, the lent votes pass on, but the lent seats stay on your machine." }
                 @if !departure.vanished.is_empty() {
                     form .cluster method="post" action="do" { (hidden_field("page", page)) (render_signing_fields(keys)) (render_remove_vanished_button()) }

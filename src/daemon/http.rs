@@ -11,7 +11,19 @@ use anyhow::bail;
 use arc_swap::ArcSwap;
 use djdns_api::{
     failure::Failure,
-    problem::{BindFailure, DaemonProblem, Problem},
+    problem::{BindFailure, DaemonProblem, Problem, ProblemArea, Severity},
+    report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
+    text::problem::{
+        describe_health_without_ids, json::HealthJson, listed_problems, summarize_health,
+    },
+};
+use djdns_base::{
+    key::PublicKey,
+    time::Timestamp,
+    util::{
+        message::{message, step},
+        people::{DisplayNames, DisplayWithNames},
+    },
 };
 use djdns_base::util::message::{message, step};
 use djdns_config::door::HttpListen;
@@ -108,9 +120,11 @@ impl StatusProvider for StatusSource {
     /// help against a lost network or missing votes.
     fn health(&self, audience: Audience) -> Health {
         let report = Api::new(&self.node, &self.daemon).node_status();
+        let data = HealthJson::new(&report, audience == Audience::Operator);
+        let json = serde_json::to_string(&data).unwrap_or_default();
         if audience == Audience::Public {
             let words = describe_health_without_ids(&report.problems);
-            return Health { serves: report.resolves, words };
+            return Health { serves: report.resolves, words, json };
         }
 
         // Several people may choose one name.
@@ -128,7 +142,7 @@ impl StatusProvider for StatusSource {
             )
             .map(|sentence| djdns_api::text::plain_text::join_lines(&sentence))
             .collect();
-        Health { serves: report.resolves, words }
+        Health { serves: report.resolves, words, json }
     }
 
     fn console(&self, request: &PageRequest<'_>) -> Option<Response<Full<Bytes>>> {

@@ -13,8 +13,7 @@ use std::{
 
 use arc_swap::ArcSwap;
 use djdns_api::{
-    problem::{DaemonProblem, InternalProblem, Problem},
-    text::problem::QUERY_LOG_IS_ON,
+    problem::{DaemonProblem, InternalProblem, Problem, ProblemKind},
     upstream::ResolverRequirements,
 };
 use djdns_base::util::mutex::lock;
@@ -528,7 +527,7 @@ impl LiveConfig {
         if !on {
             log.stop();
         } else if !log.is_on() {
-            tracing::warn!("{QUERY_LOG_IS_ON}");
+            tracing::warn!("{}", Problem::new(ProblemKind::QueryLogOn));
             log.start(u64::from_le_bytes(random::bytes()), clock::now);
         }
     }

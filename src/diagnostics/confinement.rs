@@ -1,6 +1,6 @@
 //! What a machine lacks to confine programs.
 
-use djdns_base::util::advice::{Advice, advice, display_advice};
+use djdns_base::util::message::{Message, display_message, message, step};
 use serde::{Deserialize, Serialize};
 
 /// Why other systems start no program.
@@ -23,36 +23,38 @@ pub enum ConfinementGap {
     System,
 }
 
-display_advice!(ConfinementGap);
+display_message!(ConfinementGap);
 
 impl ConfinementGap {
     #[doc(hidden)]
-    pub fn advice(&self) -> Advice {
-        let cause = match *self {
-            ConfinementGap::Landlock { is_forbidden: true } => {
-                "The service or container forbids Landlock. Install the djdns.service of this version, or allow the \
-                 landlock_* system calls"
-            }
-            ConfinementGap::Landlock { is_forbidden: false } => {
-                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm="
-            }
-            ConfinementGap::Filter { .. } => {
+    pub fn message(&self) -> Message {
+        let fact = message!(
+            "this machine runs no tasks, because it cannot confine the programs of agents"
+        );
+        match *self {
+            ConfinementGap::Landlock { is_forbidden: true } => fact
+                .cause("The service or container forbids Landlock")
+                .step("Install the djdns.service of this version, or allow the landlock_* system calls")
+                .joined(". "),
+            ConfinementGap::Landlock { is_forbidden: false } => fact.cause(
+                "This kernel has no Landlock. It needs Linux 5.13 or newer, with landlock in the boot option lsm=",
+            ),
+            ConfinementGap::Filter { .. } => fact.cause(
                 "seccomp filters are not available. They need x86-64 or 64-bit ARM, and a service or container \
-                 that allows the seccomp system call"
-            }
-            ConfinementGap::Supervision { .. } => {
+                 that allows the seccomp system call",
+            ),
+            ConfinementGap::Supervision { .. } => fact.cause(
                 "djdns cannot supervise system calls. That needs kernel.yama.ptrace_scope below 2, \
-                 and no other seccomp supervisor"
-            }
+                 and no other seccomp supervisor",
+            ),
             ConfinementGap::Connections => {
-                return advice!(
-                    "this machine runs no task that may use the network, because it cannot confine its connections";
-                    "Give the agent --no-network and --no-allow-port, or let the service or container allow the system call pidfd_getfd"
-                );
+                message!("this machine runs no task that may use the network, because it cannot confine its connections").step(step!(
+                    "Give the agent " {"--no-network"} " and " {"--no-allow-port"}
+                    ", or let the service or container allow the system call pidfd_getfd"
+                ))
             }
-            ConfinementGap::System => UNSUPPORTED_REASON,
-        };
-        advice!("this machine runs no tasks, because it cannot confine the programs of agents"; "{cause}")
+            ConfinementGap::System => fact.cause(UNSUPPORTED_REASON),
+        }
     }
 }
 

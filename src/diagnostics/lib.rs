@@ -12,3 +12,8 @@ pub mod secondary;
 pub mod settings;
 pub mod transfer_refusal;
 pub mod upstream;
+
+/// A name in a sentence: without its final dot. The root stays a dot.
+fn format_host(name: &djdns_page::name::Name) -> String {
+    if name.is_root() { name.to_string() } else { name.to_host() }
+}

@@ -1,6 +1,4 @@
 //! Errors of the configuration, and settings that have no effect.
-//!
-//! docs/reference/problems.md is generated from the comments of [`SettingProblem`], as the header of `api::problem` describes.
 
 mod sentences;
 
@@ -40,55 +38,29 @@ pub enum ConfigFault {
 #[non_exhaustive]
 pub enum SettingProblem {
     /// The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error.
-    ///
-    /// Remedy: Correct the line that `djdns config check` names.
     InFile(ConfigFault),
     /// A value of `--peer` is neither an address nor a host name.
-    ///
-    /// Remedy: Give each peer in its own `--peer`.
     PeerArgument { name: Name },
     /// The path of the data directory or the key directory has a `~` or a variable that is taken literally.
-    ///
-    /// Remedy: Write the full path, or move the directory as the message says.
     LiteralDirectory { is_for_keys: bool, path: LiteralPath },
     /// Settings have changed that a reload does not apply.
-    ///
-    /// Remedy: Restart djdns.
     RestartNeeded { settings: Vec<String> },
     /// `allow` is set, but djdns listens only on localhost.
-    ///
-    /// Remedy: Add an address of this machine to `dns`.
     AllowUnused,
     /// `allow` has so wide a prefix that much of the internet may send queries to djdns.
-    ///
-    /// Remedy: List only your own networks.
     OpenResolver { prefix: String, address: SocketAddr },
     /// `tls-cert` is set, but encrypted DNS is off.
-    ///
-    /// Remedy: Set `dot`, `doh` or `doq`.
     CertificateUnused,
     /// A rule has no effect, because a page answers its domain.
-    ///
-    /// Remedy: Remove the rule from `[rules]`.
     RuleUnused { domain: Name },
     /// A name in `[public]` has no effect, because no page has that name.
-    ///
-    /// Remedy: Correct the name, or join the page.
     PublicPageMissing { page: Name },
     /// A file that djdns would use, such as the hosts file, cannot be read.
-    ///
-    /// Remedy: Let the user of djdns read the file.
     FileUnreadable { file: String, cause: String },
     /// The system's configuration file is not read, because a user who is not an administrator can change it.
-    ///
-    /// Remedy: Let only administrators change the file.
     FileUntrusted { file: String },
     /// The configuration file is a link to nothing.
-    ///
-    /// Remedy: Correct the link, or remove it.
     BrokenLink { file: String, target: String },
     /// No configuration exists, but a file with a similar name does.
-    ///
-    /// Remedy: Rename the file as the message says.
     FileMisnamed { file: String, expected: String },
 }

@@ -1,7 +1,6 @@
 //! Why a zone transfer is refused.
 
-use std::fmt;
-
+use djdns_base::util::message::{Message, display_message, message, step};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::TRANSFERS_MAX;
@@ -64,47 +63,42 @@ impl Refusal {
     pub fn unsigned(key: KeyDescription) -> Refusal {
         Refusal::Unsigned { key: key.name, algorithm: key.algorithm }
     }
-}
 
-impl fmt::Display for Refusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
         use Refusal::*;
-        match self {
-            NotAllowed => write!(f, "its address is not in `allow` of [transfer]"),
-            Unsigned { key, algorithm } => {
-                write!(f, "its request has no TSIG signature. Use the key {key} ({algorithm})")
+        let message = match self {
+            NotAllowed => message!("its address is not in `allow` of [transfer]"),
+            Unsigned { key, algorithm } => message!("its request has no TSIG signature")
+                .step(format!("Use the key {key} ({algorithm})")),
+            OtherSecret(key) => message!("its secret for the key {key} differs (BADSIG)")
+                .step("Both servers need the secret from `secret-file`"),
+            UnknownKey { came, key } => {
+                message!("it signed with the unknown key {came} (BADKEY)"; "The key of [transfer] is {key}")
             }
-            OtherSecret(key) => write!(
-                f,
-                "its secret for the key {key} differs (BADSIG). Both servers need the secret from `secret-file`"
-            ),
-            UnknownKey { came, key } => write!(
-                f,
-                "it signed with the unknown key {came} (BADKEY). The key of [transfer] is {key}"
-            ),
-            OtherAlgorithm { came, key, algorithm } => write!(
-                f,
-                "it signed with {came}, but the key {key} is for {algorithm} (BADKEY). Set the same algorithm on \
-                 both sides"
-            ),
-            OtherTime(seconds) => write!(
-                f,
-                "its clock is {} s {} this machine's clock (BADTIME). Correct the clock that is wrong",
+            OtherAlgorithm { came, key, algorithm } => {
+                message!("it signed with {came}, but the key {key} is for {algorithm} (BADKEY)")
+                    .step("Set the same algorithm on both sides")
+            }
+            OtherTime(seconds) => message!(
+                "its clock is {} s {} this machine's clock (BADTIME)",
                 seconds.unsigned_abs(),
                 if *seconds < 0 { "behind" } else { "ahead of" }
-            ),
-            Shortened => {
-                write!(f, "its MAC is truncated (BADTRUNC). Configure it to send the full MAC")
+            )
+            .step("Correct the clock that is wrong"),
+            Shortened => message!("its MAC is truncated (BADTRUNC)")
+                .step("Configure it to send the full MAC"),
+            Malformed => message!("its request or signature is malformed (FORMERR)"),
+            NoPage => message!(
+                "no page of that name is stored here, or `pages` in [transfer] leaves it out"
+            )
+            .step(step!("See "["djdns page list"])),
+            Busy => {
+                message!("{TRANSFERS_MAX} transfers are running, which is the limit"; "The client must retry later")
             }
-            Malformed => write!(f, "its request or signature is malformed (FORMERR)"),
-            NoPage => write!(
-                f,
-                "no page of that name is stored here, or `pages` in [transfer] leaves it out. See `djdns page list`"
-            ),
-            Busy => write!(
-                f,
-                "{TRANSFERS_MAX} transfers are running, which is the limit. The client must retry later"
-            ),
-        }
+        };
+        message.joined(". ")
     }
 }
+
+display_message!(Refusal);

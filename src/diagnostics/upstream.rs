@@ -7,7 +7,8 @@ use std::{
 };
 
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, message, step},
+    plural::join_displayed,
     serde_text,
 };
 use serde::{Deserialize, Serialize};
@@ -53,10 +54,8 @@ impl Display for Reason {
 }
 
 /// Says that no upstream resolver is known, and why these configured resolvers are not used.
-pub fn describe_no_upstream(left_out: &[impl Display]) -> Advice {
-    let reasons: String = left_out.iter().map(|resolver| format!("{resolver}\n")).collect();
-    advice!(
-        "names outside the pages do not resolve, because no upstream resolver is known";
-        "{reasons}Set a resolver with --upstream, or with `upstreams = [\"192.0.2.53\"]` in the configuration"
-    )
+pub fn describe_no_upstream(left_out: &[impl Display]) -> Message {
+    message!("names outside the pages do not resolve, because no upstream resolver is known")
+        .cause(join_displayed(left_out, "\n"))
+        .step(step!("Set a resolver with " {"--upstream"} ", or with `upstreams = [\"192.0.2.53\"]` in the configuration"))
 }

@@ -128,6 +128,8 @@ pub struct Health {
     pub serves: bool,
     /// A summary, followed by what needs attention.
     pub words: Vec<String>,
+    /// The same as JSON.
+    pub json: String,
 }
 
 /// Decides whether a client may connect.
@@ -340,8 +342,11 @@ fn answer_status_request<B>(
             build_response(StatusCode::OK, metrics::CONTENT_TYPE, text)
         }
         "/health" => {
-            let Health { serves, words } = shown.health(audience);
+            let Health { serves, words, json } = shown.health(audience);
             let status = if serves { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+            if request.uri().query() == Some("format=json") {
+                return build_response(status, "application/json", json + "\n");
+            }
             plain_text_response(status, words.join("\n") + "\n")
         }
         _ if audience == Audience::Public => {
@@ -501,7 +506,7 @@ mod tests {
 
         fn health(&self, _: Audience) -> Health {
             let words = vec!["all is <well>".to_owned(), "note".to_owned()];
-            Health { serves: self.0, words }
+            Health { serves: self.0, words, json: "{}".to_owned() }
         }
 
         fn console(&self, request: &PageRequest<'_>) -> Option<Response<Full<Bytes>>> {

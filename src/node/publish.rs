@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use djdns_api::{
-    problem::{InternalProblem, Problem, ProblemKind, Remedy},
+    problem::{InternalProblem, Problem, ProblemKind},
     tree::UnservedRootNames,
 };
 use djdns_base::id::Id;
@@ -130,8 +130,7 @@ impl Node {
 
 fn hidden_page_problem(name: Name, page: Id) -> Problem {
     let suffix = Name::from_wire(suffix::SUFFIX).map_or_default(|name| name.to_string());
-    let remedy = Remedy::JoinPage { name: name.clone(), page: Some(page) };
-    Problem::new(ProblemKind::PageHidden { page, name, suffix }).with_remedy(remedy)
+    Problem::new(ProblemKind::PageHidden { page, name, suffix })
 }
 
 /// The DNS view of a page's sealed state.

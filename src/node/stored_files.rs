@@ -4,7 +4,7 @@ use djdns_api::{
     error::daemon::DaemonError,
     failure::Failure,
     files::OldMachineSetup,
-    problem::{Problem, ProblemKind, Remedy, StorageProblem},
+    problem::{Problem, ProblemKind, StorageProblem},
 };
 use djdns_base::{id::Id, util::message::message};
 use djdns_store::{
@@ -137,7 +137,6 @@ impl Node {
             let file = lost.file.name.to_owned();
             let is_repair_waiting = store.is_repair_waiting(lost.file);
             Problem::new(ProblemKind::FileLost { file, loss: lost.loss, is_repair_waiting })
-                .with_remedy((!is_repair_waiting).then_some(Remedy::RepairFromBackup))
         });
         let unsaved = store.save_pending().into_iter().map(|file| file.name.to_owned());
         let unsaved = unsaved.map(|file| Problem::new(ProblemKind::FileNotSaved { file }));

@@ -94,7 +94,10 @@ fn the_page_of_metrics_has_what_a_daemon_serves() {
 
 #[test]
 fn the_page_of_problems_is_current() {
-    check_page("problems.md", "the comments of ProblemKind", &problems::render_page());
+    // Some steps differ between systems, and the page shows the steps for Linux.
+    if cfg!(target_os = "linux") {
+        check_page("problems.md", "a sample of each problem", &problems::render_page());
+    }
 }
 
 #[test]

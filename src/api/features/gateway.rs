@@ -24,32 +24,18 @@ pub struct HttpsReport {
 #[non_exhaustive]
 pub enum HttpsProblem {
     /// The file with the settings of https cannot be read.
-    ///
-    /// Remedy: Run `djdns system https LABEL --force`.
     SettingsUnreadable { file: String, cause: String },
     /// A label can no longer have a root certificate, for example because ICANN has delegated it.
-    ///
-    /// Remedy: Run `djdns system https --off LABEL`.
     LabelRefused { label: String, cause: String },
     /// The key of a root certificate cannot be read, or does not match the certificate. The first case has a `cause`.
-    ///
-    /// Remedy: Run `djdns system https --off LABEL`, and then `djdns system https LABEL`.
     KeyUnusable { label: String, file: String, cause: Option<String> },
     /// The helper that opens the ports 80 and 443 does not respond.
-    ///
-    /// Remedy: Start it with `djdns system https LABEL`.
     HelperSilent { label: String, cause: String },
     /// The helper cannot open the ports 80 and 443.
-    ///
-    /// Remedy: Fix the error in the message, and run `djdns system https LABEL`.
     PortsUnavailable { label: String, cause: String },
     /// The daemon cannot serve the ports 80 and 443.
-    ///
-    /// Remedy: Follow the message, which has the error.
     NotServed { cause: String },
     /// A root certificate expires soon, or is not valid by this machine's clock.
-    ///
-    /// Remedy: Check the clock, and run `djdns system https LABEL`.
     RootExpiring { label: String, expires: u64 },
 }
 
@@ -58,12 +44,8 @@ pub enum HttpsProblem {
 #[non_exhaustive]
 pub enum GatewayProblem {
     /// The address for the reverse proxy cannot be bound.
-    ///
-    /// Remedy: Choose another address in `gateway.listen`, and restart djdns.
     NotBound(BindFailure),
     /// This machine does not have the whole of a page that the gateway should serve.
-    ///
-    /// Remedy: Check `gateway.pages`, or fetch the page with `djdns join INVITATION --only-follow`.
     PageMissing(Name),
 }
 

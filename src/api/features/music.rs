@@ -15,23 +15,13 @@ use crate::problem::BindFailure;
 #[non_exhaustive]
 pub enum MusicProblem {
     /// The server for players is off, because other machines could reach it and no access list covers them.
-    ///
-    /// Remedy: List the clients in `allow`, or set `content.listen` to an address of localhost.
     PlayersExposed { address: SocketAddr },
     /// The address for players cannot be bound.
-    ///
-    /// Remedy: Choose another address in `content.listen`.
     NoPlayers(BindFailure),
     /// The directory of music files cannot be read.
-    ///
-    /// Remedy: Give the directory `content` in the data directory to the user that runs djdns.
     StoreUnreadable { cause: String },
     /// Listed files that a person added or pinned are missing or have changed. `first` is the hash of one of them.
-    ///
-    /// Remedy: Add the files again, or fetch them with `djdns track get` and pin them.
     FilesLost { count: usize, first: Id },
     /// No running machine is known to keep some tracks of a page that this node hosts or keeps.
-    ///
-    /// Remedy: Start a machine that has them, or add the files again with `djdns track add`.
     NoCopy { page: Name, tracks: usize },
 }

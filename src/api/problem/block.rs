@@ -9,11 +9,7 @@ use crate::block::BlockListFault;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum BlockProblem {
     /// A blocklist could not be updated, so its earlier version stays in use, if there is one. `updated` is that version's date.
-    ///
-    /// Remedy: Fix the cause in the message, and run `djdns block update`. Or remove the list with `djdns block remove`.
     ListFailed { list: String, fault: BlockListFault, updated: Option<Timestamp> },
     /// Blocking is paused.
-    ///
-    /// Remedy: Wait until the pause ends, or run `djdns block resume`.
     Paused { until: Timestamp },
 }

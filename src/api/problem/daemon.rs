@@ -13,52 +13,28 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub enum DaemonProblem {
     /// The address for the console, `/health` and metrics cannot be bound.
-    ///
-    /// Remedy: Choose another address in the setting `http`, or `off`.
     NoHttp(BindFailure),
     /// An address for peers cannot be bound.
-    ///
-    /// Remedy: Stop the program that has the port, or choose another port in `peers.listen`.
     NoPeerSocket(BindFailure),
     /// The connections to peers could not be started.
-    ///
-    /// Remedy: Fix the error in the message, and restart djdns.
     NoPeers { cause: String },
     /// A rule of Windows Firewall blocks the packets of peers.
-    ///
-    /// Remedy: Allow djdns in Windows Security, or change the rule in `wf.msc`.
     FirewallBlocks { rule: String, is_outbound: bool },
     /// A reload has refused the configuration, so the previous configuration stays in force.
-    ///
-    /// Remedy: Correct the file, and run `djdns config reload`.
     NotReloaded { at: Timestamp, cause: ConfigFault },
     /// The certificate of encrypted DNS could not be renewed.
-    ///
-    /// Remedy: Fix the error in the message, and run `djdns config reload`.
     CertificateNotRenewed { at: Timestamp, cause: String },
     /// The certificate of encrypted DNS is not valid yet.
-    ///
-    /// Remedy: Check the clock.
     CertificateEarly { file: String, begins: Timestamp },
     /// The certificate of encrypted DNS expires soon, or has expired.
-    ///
-    /// Remedy: Renew it, and run `djdns config reload`.
     CertificateExpiring { file: String, ends: Timestamp, is_expired: bool },
     /// A secondary does not accept NOTIFY or the newest serial, or its request was refused.
-    ///
-    /// Remedy: Check the secondary's key and zones against `[transfer]`.
     Secondary(SecondaryProblem),
     /// Pages with the name of a public domain are stored, but the user has not chosen exactly one of them.
-    ///
-    /// Remedy: Choose the page with `djdns page join DOMAIN PAGE-ID`.
     DomainAmbiguous { domain: Name },
     /// The page of a public domain is missing or may be out of date, so secondaries get no changes.
-    ///
-    /// Remedy: Connect to a peer of the page before the secondaries' copies expire.
     DomainHeldBack { domain: Name },
     /// Secondaries get no changes of a subpage of a public domain. `more` counts further such subpages.
-    ///
-    /// Remedy: Wait for a node that has the subpage. If the subpages are too large, unlink a large one.
     SubpageNotTransferred { subpage: Name, more: usize, is_too_large: bool },
 }
 

@@ -6,15 +6,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HomeNetworkProblem {
     /// The network's resolver may know a name, but is not asked, because the upstreams are encrypted.
-    ///
-    /// Remedy: To allow that, set `network-resolver = true`.
     NameNeedsConsent { resolvers: Vec<String> },
     /// The network has no IPv4, and its resolver is not asked for the DNS64 prefix, because the upstreams are encrypted.
-    ///
-    /// Remedy: Set `network-resolver` to `true` to allow that, or to `false` to end the warning.
     Dns64NeedsConsent { resolvers: Vec<String> },
     /// The network's resolver does not respond, so the home's names do not resolve.
-    ///
-    /// Remedy: Check that resolver, or set `network-resolver = false`.
     Silent { resolvers: Vec<String> },
 }

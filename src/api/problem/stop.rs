@@ -12,13 +12,9 @@ use crate::quorum::SealProgress;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum PageStall {
     /// A member's machine has shown newer changes, and fetching them makes no progress (N3). `peer` is that member's key.
-    ///
-    /// Remedy: Try another network, because a VPN or a router may drop large packets.
     NotCatchingUp { page: Name, peer: PublicKey, duration: Duration },
     /// A seal has been due for long, although enough machines are online (S8). `selector` names the page in the command that renews it.
     /// It is `None` if members have proposed a successor already.
-    ///
-    /// Remedy: Have each member update djdns and run `djdns status`. If nothing helps, run `djdns page renew`.
     SealOverdue {
         page: Name,
         selector: Option<String>,
@@ -26,16 +22,10 @@ pub enum PageStall {
         progress: Option<SealProgress>,
     },
     /// A change has passed, but the votes that it needs do not fit into one seal (S4). Other changes still become final.
-    ///
-    /// Remedy: Have members vote again without long reasons, or lend their votes before the change is proposed again.
     TooManyBallots { page: Name, operation: Id },
     /// This node replaces a lost node with many seats, and signs only after it has met more members' machines (S5). The lost node could
     /// complete two seals, so these machines must show their votes. `members` is empty if no machine can help.
-    ///
-    /// Remedy: Connect to the machines that the message names, together or one by one.
     AwaitsWitnesses { page: Name, members: Vec<PublicKey> },
     /// A peer that signs no seals claims newer changes, and fetching them makes no progress (N3). Nothing proves the claim.
-    ///
-    /// Remedy: Try another network, or be online together with a member's machine.
     ChangesClaimed { page: Name, node: PublicKey, duration: Duration },
 }

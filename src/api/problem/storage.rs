@@ -10,56 +10,30 @@ use serde::{Deserialize, Serialize};
 #[non_exhaustive]
 pub enum StorageProblem {
     /// A page's log or the index of pages had a fault.
-    ///
-    /// Remedy: Follow the message, which names the file.
     Logs(Notice),
     /// A small file was repaired or dropped.
-    ///
-    /// Remedy: Follow the message, which says what the file held.
     File(FileNotice),
     /// A line of the file `wishes`, which says how pages are followed, is damaged.
-    ///
-    /// Remedy: Check `djdns page list`, and repeat `djdns page follow` for a page that has lost its options.
     FollowSettingsDamaged { line: usize },
     /// A line of the file `asked`, which says when pages were queried, is damaged.
-    ///
-    /// Remedy: None is needed. Every page counts as queried just now.
     QueryTimesDamaged { line: usize },
     /// The file `clock` is damaged.
-    ///
-    /// Remedy: None is needed. djdns creates it again.
     ClockDamaged { cause: String },
     /// The file `copies`, which lists the light copies, is damaged and cannot be set aside.
-    ///
-    /// Remedy: Fix the error in the message, and restart djdns.
     CopiesDamaged { cause: String },
     /// The node key cannot be used, so this node seals nothing.
-    ///
-    /// Remedy: Follow the message, which has the error.
     NoNodeKey { cause: String },
     /// The log of a page was damaged, and is whole again.
-    ///
-    /// Remedy: Check your open proposals and votes. They are recovered only if a peer had them.
     PageRepaired { page: Id, name: Name, fault: String },
     /// The file of a request contains a different request, or is malformed. A malformed file has a `cause`.
-    ///
-    /// Remedy: If the request is still needed, have its author send it again.
     PetitionUnreadable { page: Id, petition: Id, cause: Option<String> },
     /// A file among the requests to a page is damaged.
-    ///
-    /// Remedy: Remove the file.
     PetitionFileDamaged { page: Id, path: String },
     /// The sent requests cannot be read or written.
-    ///
-    /// Remedy: Fix the error in the message, and check `djdns request status`.
     OutboxFailed { cause: String },
     /// A request to join was refused when its page arrived.
-    ///
-    /// Remedy: Fix the cause in the message, and run `djdns join` again.
     JoinRequestNotSent { page: Id, cause: String },
     /// A stored message or task of an agent cannot be read.
-    ///
-    /// Remedy: If it is still needed, have its sender send it again.
     MailUnreadable { cause: String },
 }
 

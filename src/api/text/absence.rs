@@ -6,7 +6,7 @@ use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{
-        advice::Advice,
+        message::{Message, Step, step},
         people::DisplayNames,
         plural::{format_count, format_percent, join_displayed, singular_or_plural},
     },
@@ -21,6 +21,10 @@ use super::{
 use crate::{
     absence::{LockRemedy, LockRisk, LockWarning, SilentVoter, SilentVoters},
     limits::LOAN_NAMES_MAX,
+    problem::{
+        Remedy,
+        steps::{RemedyPlace, RemedyStep},
+    },
 };
 
 /// The characters of a command that names members (choice: a line of a terminal).
@@ -60,7 +64,7 @@ pub fn absent_removal_command(page: &Name, members: &[PublicKey], people: &Displ
 }
 
 /// The command that renews a page without these absent members. It names them if they are few.
-pub(crate) fn renewal_command(page: &Name, without: &[PublicKey], people: &DisplayNames) -> String {
+fn renewal_command(page: &Name, without: &[PublicKey], people: &DisplayNames) -> String {
     if without.len() > RENEWAL_NAMES_MAX {
         return active_renewal_command(page);
     }
@@ -93,7 +97,7 @@ fn absent_list(absent: &[(PublicKey, Duration)], people: &DisplayNames) -> Strin
 }
 
 /// Who is away, and what that means for the page.
-pub(crate) fn describe_absences(
+fn describe_absences(
     page: &Name,
     risk: LockRisk,
     absent: &[(PublicKey, Duration)],
@@ -115,45 +119,103 @@ pub(crate) fn describe_absences(
     }
 }
 
-/// The remedy of a page that is locked, or is not yet. `command` is in backquotes.
-pub(crate) fn describe_remedy(is_locked: bool, command: &str) -> String {
-    if is_locked {
-        let step = format!(
-            "If they are permanently gone, renew the page with the remaining members: {command}"
-        );
-        if command.contains(ONLY_ACTIVE) { format!("{step}\n{WHO_IS_KEPT}") } else { step }
-    } else {
-        format!("If a member is permanently gone, remove them now: {command}")
+/// The warning of the documented kind, which has its members only in its remedy.
+///
+/// The command has their `command_names`, or else their whole keys.
+pub(crate) fn describe_members_away(
+    page: &Name,
+    away: &[(PublicKey, Duration)],
+    is_locked: bool,
+    remedy: Option<&Remedy>,
+    people: &DisplayNames,
+    command_names: Option<&DisplayNames>,
+) -> Message {
+    let risk = if is_locked { LockRisk::Locked } else { LockRisk::NextAbsence };
+    let fact = Message::new(describe_absences(page, risk, away, people));
+
+    match remedy {
+        Some(remedy @ Remedy::RenewPage { without, .. }) => {
+            let command = command_names
+                .map_or_else(|| remedy.to_string(), |names| renewal_command(page, without, names));
+            advise_renewal(fact, page, &command, without.len() > RENEWAL_NAMES_MAX)
+        }
+        Some(remedy) if let Some(RemedyStep::RemoveMembers { members, .. }) = remedy.action() => {
+            let command = command_names.map_or_else(
+                || remedy.to_string(),
+                |names| absent_removal_command(page, &members, names),
+            );
+            fact.step(remove_absent(page, &members, &command))
+        }
+        _ => fact,
     }
 }
 
+fn remove_absent(page: &Name, members: &[PublicKey], command: &str) -> Step {
+    step!("If a member is permanently gone, remove them now: "["{command}"])
+        .action(RemedyStep::RemoveMembers { page: page.to_string(), members: members.to_vec() })
+}
+
+fn advise_renewal(
+    message: Message,
+    page: &Name,
+    command: &str,
+    keeps_only_active: bool,
+) -> Message {
+    let renew = step!(
+        "If they are permanently gone, renew the page with the remaining members: "["{command}"]
+    );
+    message.step(renew.action(RemedyPlace::Renewal(page.to_string()))).cause(if keeps_only_active {
+        WHO_IS_KEPT
+    } else {
+        ""
+    })
+}
+
 impl LockWarning {
-    pub fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
-        let step = match &self.step {
-            LockRemedy::Contact => "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them".to_owned(),
+    pub fn message(&self, page: &Name, people: &DisplayNames) -> Message {
+        let seats = if self.has_unlent_seats { UNLENT_SEATS_NOTE } else { "" };
+        let message = Message::new(self.fact(page, people)).cause(seats);
+        let word = quote_page_name(page);
+
+        let message = match &self.step {
+            LockRemedy::Contact => message.step(
+                "Ask them to switch on a machine, or to lend their vote and seat. Keep this machine on, so that it hears them",
+            ),
             LockRemedy::Remove(members) => {
-                describe_remedy(false, &format!("`{}`", absent_removal_command(page, members, people)))
+                message.step(remove_absent(page, members, &absent_removal_command(page, members, people)))
             }
-            LockRemedy::Renew(_) if self.lenders_needed > 0 => {
-                describe_remedy(true, &format!("`{}`", active_renewal_command(page)))
+            LockRemedy::Renew(without) if self.lenders_needed > 0 || without.len() > RENEWAL_NAMES_MAX => {
+                advise_renewal(message, page, &active_renewal_command(page), true)
             }
             LockRemedy::Renew(without) => {
-                describe_remedy(true, &format!("`{}`", renewal_command(page, without, people)))
+                advise_renewal(message, page, &renewal_command(page, without, people), false)
             }
-            LockRemedy::Vote => format!(
-                "Their removal is proposed. To see its votes: `djdns proposals {}`",
-                quote_page_name(page)
-            ),
-            LockRemedy::ReplaceMachines => format!(
-                "A member whose machine is lost for good runs `djdns host {} --old-node-lost` on another machine",
-                quote_page_name(page)
-            ),
+            LockRemedy::Vote => message
+                .cause("Their removal is proposed")
+                .step(step!("To see its votes: " ["djdns proposals {word}"]).action(RemedyPlace::Proposals(page.to_string())))
+                .joined(". "),
+            LockRemedy::ReplaceMachines => message.step(step!(
+                "A member whose machine is lost for good runs " ["djdns host {word} --old-node-lost"] " on another machine"
+            )),
         };
+        message.step((self.stranded_seats > 0).then(keep_stranded_seats))
+    }
 
-        let seats = if self.has_unlent_seats { UNLENT_SEATS_NOTE } else { "" };
-        let stranded = if self.stranded_seats > 0 { STRANDED_SEATS } else { "" };
-
-        Advice::new(self.fact(page, people), seats.to_owned()).then(&step).then(stranded)
+    /// The documented view of its step.
+    pub fn remedy(&self, page: &Name) -> Option<Remedy> {
+        match &self.step {
+            LockRemedy::Remove(members) if let [key] = members[..] => {
+                Some(Remedy::RemoveParticipant { page: page.clone(), key })
+            }
+            LockRemedy::Remove(members) => {
+                let command = absent_removal_command(page, members, &DisplayNames::unnamed());
+                Some(Remedy::other(remove_absent(page, members, &command)))
+            }
+            LockRemedy::Renew(without) => {
+                Some(Remedy::RenewPage { selector: page.to_string(), without: without.clone() })
+            }
+            LockRemedy::Contact | LockRemedy::Vote | LockRemedy::ReplaceMachines => None,
+        }
     }
 
     fn fact(&self, page: &Name, people: &DisplayNames) -> String {
@@ -170,7 +232,7 @@ impl LockWarning {
 }
 
 impl SilentVoters {
-    pub fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
+    pub fn message(&self, page: &Name, people: &DisplayNames) -> Message {
         let describe = |voter: &SilentVoter| {
             format!("{} ({})", people.person(&voter.key), format_percent(voter.share_bp))
         };
@@ -188,24 +250,25 @@ impl SilentVoters {
         };
 
         let cause = format!(
-            "A change that {} approved has expired, because it needed {}. They have cast no vote for {}\n\
-             That may be their way to say no, so ask them first. A lender can vote herself, or lend to another member",
+            "A change that {} approved has expired, because it needed {}. They have cast no vote for {}",
             format_percent(self.approved_bp),
             format_percent(self.needed_bp),
             lasted(self.duration.as_secs())
         );
-        let advice = Advice::new(fact, cause).then(&self.removal(page, people));
+        let message = Message::new(fact)
+            .cause(cause)
+            .step("That may be their way to say no, so ask them first. A lender can vote herself, or lend to another member");
+        let message = self.advise_removal(message, page, people);
         if !self.is_locked {
-            return advice;
+            return message;
         }
-        advice.then(&format!(
-            "If nothing else helps, move to a new page without them: `{}`\n{WHO_IS_KEPT}",
-            active_renewal_command(page)
-        ))
+
+        let renew = step!("If nothing else helps, move to a new page without them: " ["{}", active_renewal_command(page)]);
+        message.step(renew.action(RemedyPlace::Renewal(page.to_string()))).cause(WHO_IS_KEPT)
     }
 
     /// Names as many members as fit on a line, because `prune` removes no one for not voting.
-    fn removal(&self, page: &Name, people: &DisplayNames) -> String {
+    fn advise_removal(&self, message: Message, page: &Name, people: &DisplayNames) -> Message {
         let mut removed: Vec<PublicKey> = self.strongest.iter().map(|voter| voter.key).collect();
         while removed.len() > 1 && !fits_line(&removal_command(page, &removed, people)) {
             removed.pop();
@@ -213,23 +276,28 @@ impl SilentVoters {
 
         let whom = if removed.len() < self.count { "the first of them" } else { "them" };
         let condition = if self.is_locked { " once enough votes are back" } else { "" };
-        let mut text =
-            format!("To remove {whom}{condition}: `{}`", removal_command(page, &removed, people));
+        let message = message.step(
+            step!("To remove {whom}{condition}: " ["{}", removal_command(page, &removed, people)]),
+        );
 
         let lenders: usize =
             self.strongest.iter().take(removed.len()).map(|voter| voter.lenders).sum();
-        if lenders > 0 {
-            text += &format!(
-                "\nThat strands {}, who then {} to lend again, or be removed too",
-                format_count(lenders, "lender"),
-                singular_or_plural(lenders, "has", "have")
-            );
+        if lenders == 0 {
+            return message;
         }
-        text
+        message.cause(format!(
+            "That strands {}, who then {} to lend again, or be removed too",
+            format_count(lenders, "lender"),
+            singular_or_plural(lenders, "has", "have")
+        ))
     }
 }
 
-pub const STRANDED_SEATS: &str = "If that machine is broken, its owner keeps the lent seats by restoring its backup with `restore --same-node`";
+pub fn keep_stranded_seats() -> Step {
+    step!(
+        "If that machine is broken, its owner keeps the lent seats by restoring its backup with "["restore --same-node"]
+    )
+}
 
 pub const UNLENT_SEATS_NOTE: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
@@ -271,7 +339,7 @@ mod tests {
     #[test]
     fn a_warning_about_many_members_stays_short() {
         let keys = many_keys();
-        let advice = |step, lenders_needed| {
+        let message = |step, lenders_needed| {
             let warning = LockWarning {
                 absent: keys.iter().map(|key| (*key, Duration::from_hours(40 * 24))).collect(),
                 risk: LockRisk::Growing,
@@ -280,18 +348,22 @@ mod tests {
                 lenders_needed,
                 stranded_seats: 0,
             };
-            warning.advice(&Name::parse("club").unwrap(), &DisplayNames::default())
+            warning.message(&Name::parse("club").unwrap(), &DisplayNames::default())
         };
 
-        let removal = advice(LockRemedy::Remove(keys.clone()), 0);
-        assert!(removal.fact.ends_with("(not seen for 40 days) and 42 more"), "{removal}");
-        assert!(removal.remedy.ends_with("`djdns people club prune`"), "{removal}");
+        let removal = message(LockRemedy::Remove(keys.clone()), 0);
+        assert!(removal.fact.ends_with("(not seen for 40 days) and 42 more"), "{removal:?}");
+        assert!(removal.remedy_text().ends_with("`djdns people club prune`"), "{removal:?}");
 
         let command = "`djdns page renew club --only-active`";
-        let renewal = advice(LockRemedy::Renew(keys[..4].to_vec()), 0);
-        assert!(renewal.remedy.contains(command) && renewal.remedy.ends_with(WHO_IS_KEPT));
-        assert!(advice(LockRemedy::Renew(keys[..2].to_vec()), 1).remedy.contains(command));
-        assert!(advice(LockRemedy::Renew(keys[..2].to_vec()), 0).remedy.contains("--without"));
+        let renewal = message(LockRemedy::Renew(keys[..4].to_vec()), 0);
+        assert!(
+            renewal.remedy_text().contains(command) && renewal.remedy_text().ends_with(WHO_IS_KEPT)
+        );
+        assert!(message(LockRemedy::Renew(keys[..2].to_vec()), 1).remedy_text().contains(command));
+        assert!(
+            message(LockRemedy::Renew(keys[..2].to_vec()), 0).remedy_text().contains("--without")
+        );
     }
 
     #[test]
@@ -306,13 +378,16 @@ mod tests {
             is_locked: true,
         };
 
-        let advice = voters.advice(&Name::parse("club").unwrap(), &DisplayNames::default());
-        let commands: Vec<&str> = advice.remedy.split('`').skip(1).step_by(2).collect();
-        let [removal, renewal] = commands[..] else { panic!("{advice}") };
+        let message = voters.message(&Name::parse("club").unwrap(), &DisplayNames::default());
+        let commands: Vec<&str> = message.steps().filter_map(Step::command).collect();
+        let [removal, renewal] = commands[..] else { panic!("{message:?}") };
         assert!(removal.starts_with("djdns people club remove ") && fits_line(removal));
         assert_eq!(renewal, "djdns page renew club --only-active");
 
         let lenders = 10 * removal.split(' ').skip(4).count();
-        assert!(advice.remedy.contains(&format!("strands {lenders} lenders")), "{advice}");
+        assert!(
+            message.remedy_text().contains(&format!("strands {lenders} lenders")),
+            "{message:?}"
+        );
     }
 }

@@ -20,7 +20,6 @@ use crate::{
     error::client::ClientError,
     failure::Failure,
     limits::BLOCK_PAUSE_MAX,
-    problem::block::BlockProblem,
 };
 
 pub const NO_DAEMON_NOTE: &str = "no daemon is running, so this takes effect when djdns starts";
@@ -30,7 +29,7 @@ pub fn describe_pause(until: Timestamp) -> String {
     format!("blocking is paused until {}", format_time(until))
 }
 
-fn format_time(time: Timestamp) -> String {
+pub(super) fn format_time(time: Timestamp) -> String {
     date(time.0).replace('T', " ").replace('Z', " UTC")
 }
 
@@ -155,35 +154,6 @@ impl fmt::Display for BlockChange {
             Some(Some(counts)) => write!(f, ": {counts}"),
             Some(None) => f.write_str(", which is not fetched or checked yet"),
             None => Ok(()),
-        }
-    }
-}
-
-impl BlockProblem {
-    pub fn advice(&self) -> Advice {
-        match self {
-            BlockProblem::Paused { until } => {
-                advice!("{}", describe_pause(*until); "To end the pause now: `djdns block resume`")
-            }
-            BlockProblem::ListFailed { list, fault, updated } => {
-                let fact = match updated {
-                    Some(updated) => advice!(
-                        "a blocklist was not updated, so its version of {} stays in use",
-                        format_time(*updated)
-                    ),
-                    None => advice!("a blocklist is not loaded, so its names are not blocked"),
-                };
-                fact.then(&format!("{list}: {fault}"))
-                    .then(fault.hint().unwrap_or_default())
-                    .then("djdns tries again by itself. To try now: `djdns block update`")
-            }
-        }
-    }
-
-    pub(super) fn headline(&self) -> &'static str {
-        match self {
-            BlockProblem::Paused { .. } => "blocking is paused",
-            BlockProblem::ListFailed { .. } => "a blocklist could not be updated",
         }
     }
 }

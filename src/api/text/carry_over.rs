@@ -4,7 +4,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     util::{
-        advice::{Advice, advice},
+        message::{Message, Step, message, step},
         plural::format_count,
     },
 };
@@ -14,7 +14,10 @@ use djdns_page::{
 };
 
 use super::shell_word::{quote_page_name, shell_quote};
-use crate::carry_over::{CarryOverReport, PageBoundItem, PageReplacement};
+use crate::{
+    carry_over::{CarryOverReport, PageBoundItem, PageReplacement},
+    problem::steps::RemedyStep,
+};
 
 /// The items that one message names (choice: a screen).
 const LISTED_ITEMS_MAX: usize = 20;
@@ -34,27 +37,38 @@ pub fn describe_moved_items(carried: &CarryOverReport) -> Option<String> {
         .then(|| format!("moved to the new page of {}:\n{list}", quote_page_name(&pages.new.name)))
 }
 
-/// What still belongs to the old page. `command` moves what the daemon can move.
+/// What still belongs to the old page. With `offers_move`, one step moves all that the daemon can move.
 pub fn describe_leftover_items(
     pages: &PageReplacement,
     left: &[PageBoundItem],
-    command: Option<&str>,
-) -> Advice {
-    let line = |binding: &PageBoundItem| match describe_manual_step(pages, binding) {
-        Some(step) if command.is_none() || !binding.is_movable() => {
-            format!("{}: {step}", describe_bound_item(binding))
-        }
-        _ => describe_bound_item(binding),
-    };
-    let list = format_item_list(left.iter().map(line).collect());
-    let ending = command.filter(|_| left.iter().any(PageBoundItem::is_movable)).map(|command| {
-        format!("\nTo move that, and admit only the members of the page in use: {command}")
-    });
+    offers_move: bool,
+) -> Message {
+    let mut message = message!(
+        "some settings of this machine still belong to the replaced page of {}",
+        quote_page_name(&pages.old.name)
+    );
+    for item in left.iter().take(LISTED_ITEMS_MAX) {
+        let by_hand =
+            describe_manual_step(pages, item).filter(|_| !offers_move || !item.is_movable());
+        message =
+            message.cause(format!("* {}", describe_bound_item(item))).step(by_hand).joined(": ");
+    }
+    if left.len() > LISTED_ITEMS_MAX {
+        message = message.cause(format!("* {} more", left.len() - LISTED_ITEMS_MAX));
+    }
+    message.step(move_items(pages, left).filter(|_| offers_move))
+}
 
-    advice!(
-        "some settings of this machine still belong to the replaced page of {}", quote_page_name(&pages.old.name);
-        "{list}{}", ending.unwrap_or_default()
-    )
+/// `None` if the daemon can move none of the items.
+pub(crate) fn move_items(pages: &PageReplacement, left: &[PageBoundItem]) -> Option<Step> {
+    let old = pages.old.id;
+    let new = pages.new.id;
+    left.iter().any(PageBoundItem::is_movable).then(|| {
+        step!(
+            "To move that, and admit only the members of the page in use: " ["djdns page carry-over {} {}", old.short(), new.short()]
+        )
+        .action(RemedyStep::CarryOver { old, new })
+    })
 }
 
 /// Says that this machine seals a successor in place of the member's earlier sealing machine.
@@ -117,26 +131,25 @@ pub fn describe_bound_item(binding: &PageBoundItem) -> String {
 }
 
 /// What the user does about a binding that has not moved.
-fn describe_manual_step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<String> {
+fn describe_manual_step(pages: &PageReplacement, binding: &PageBoundItem) -> Option<Step> {
     let old = pages.old.name.to_host();
     let new = pages.new.name.to_host();
 
     match binding {
-        PageBoundItem::Share { name } => Some(format!(
-            "its new name is in use or too long. End it with `djdns unshare {} --no-propose`",
-            quote_page_name(name)
+        PageBoundItem::Share { name } => Some(step!(
+            "its new name is in use or too long. End it with " ["djdns unshare {} --no-propose", quote_page_name(name)]
         )),
-        PageBoundItem::ClaimedName { name } => Some(format!(
-            "run `djdns name claim {}`, and make new update secrets",
-            quote_page_name(&pages.map_to_new_name(name)?)
-        )),
-        PageBoundItem::GatewaySetting if pages.is_renaming() => {
-            Some(format!("replace {old} with {new} in `pages` of [gateway] in the configuration"))
+        PageBoundItem::ClaimedName { name } => {
+            let name = quote_page_name(pages.map_to_new_name(name)?);
+            Some(step!("run " ["djdns name claim {name}"] ", and make new update secrets"))
         }
-        PageBoundItem::TransferSetting => Some(format!(
+        PageBoundItem::GatewaySetting if pages.is_renaming() => {
+            Some(step!("replace {old} with {new} in `pages` of [gateway] in the configuration"))
+        }
+        PageBoundItem::TransferSetting => Some(step!(
             "add {new} where [transfer] or [public] has {old}, and configure it on the secondaries"
         )),
-        PageBoundItem::Requests { .. } => Some("their authors have to send them again".to_owned()),
+        PageBoundItem::Requests { .. } => Some(step!("their authors have to send them again")),
         PageBoundItem::Agent { .. }
         | PageBoundItem::Sites
         | PageBoundItem::MusicCopies

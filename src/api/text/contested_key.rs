@@ -3,7 +3,7 @@
 use djdns_base::{
     key::PublicKey,
     util::{
-        advice::{Advice, advice},
+        message::{Message, message},
         people::DisplayNames,
     },
 };
@@ -17,6 +17,11 @@ pub(crate) fn describe_contested_key(
     page: &Name,
     member: &PublicKey,
     people: &DisplayNames,
-) -> Advice {
-    advice!("two different keys are proposed in place of the key of {} in {}", people.person(member), display_domain(page); "{REMEDY}")
+) -> Message {
+    message!(
+        "two different keys are proposed in place of the key of {} in {}",
+        people.person(member),
+        display_domain(page)
+    )
+    .step(REMEDY)
 }

@@ -3,16 +3,16 @@
 use std::fmt::Display;
 
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, message, step},
     plural::format_count,
 };
 use djdns_page::name::Name;
 
 use super::{display_page_name, shell_word::quote_page_name};
-use crate::copied_home::{CopiedHomeStage, CopyQuestion};
-
-const OLD_MACHINE_GONE_COMMAND: &str = "djdns machines --old-machine gone";
-const OLD_MACHINE_STAYS_COMMAND: &str = "djdns machines --old-machine stays";
+use crate::{
+    copied_home::{CopiedHomeStage, CopyQuestion},
+    problem::steps::RemedyStep,
+};
 
 pub const REPLACED_OLD_MACHINE_NOTE: &str = "this machine has taken the place of the old machine\n\
     Never start djdns there again. Delete its copy of the data, or both machines can fork your pages";
@@ -28,7 +28,7 @@ pub const RESTART_BY_HAND: &str =
 pub(crate) const NOTICE: &str = "This machine's data is a copy, so it makes no change final. \
     Is the old machine gone? Answer with `djdns open` or `djdns status`.";
 
-pub(crate) fn describe_pending_step(question: &CopyQuestion) -> Advice {
+pub(crate) fn describe_pending_step(question: &CopyQuestion) -> Message {
     let stopped = match &question.stopped_pages[..] {
         [] => None,
         [page] => Some(display_page_name(page)),
@@ -43,21 +43,25 @@ pub(crate) fn describe_pending_step(question: &CopyQuestion) -> Advice {
         None => "Keep djdns off there until you answer".to_owned(),
     };
 
+    let answer = |lead: &str, is_old_gone: bool| {
+        step!("{lead}: " ["djdns machines --old-machine {}", if is_old_gone { "gone" } else { "stays" }])
+            .action(RemedyStep::AnswerCopiedHome { is_old_gone })
+    };
     match question.stage {
-        CopiedHomeStage::Unanswered => advice!(
-            "this machine's data is a copy. Is the old machine gone?\n{meanwhile}";
-            "Both have the same node key, so only one of them may use it\n\
-             Yes, or the data has only moved on this machine: `{OLD_MACHINE_GONE_COMMAND}`\n\
-             No, I use both machines: `{OLD_MACHINE_STAYS_COMMAND}`"
-        ),
-        CopiedHomeStage::AwaitsRestart => advice!(
-            "this machine is a copy, and still has the node key of the old machine";
-            "To restart with a new key: `{OLD_MACHINE_STAYS_COMMAND}`"
-        ),
-        CopiedHomeStage::Unlisted => advice!(
-            "this machine is a copy with a new node key, which your clubs do not know yet";
-            "To add it to your machines: `{OLD_MACHINE_STAYS_COMMAND}`"
-        ),
+        CopiedHomeStage::Unanswered => message!(
+            "this machine's data is a copy. Is the old machine gone?";
+            "{meanwhile}\nBoth have the same node key, so only one of them may use it"
+        )
+        .step(answer("Yes, or the data has only moved on this machine", true))
+        .step(answer("No, I use both machines", false)),
+        CopiedHomeStage::AwaitsRestart => {
+            message!("this machine is a copy, and still has the node key of the old machine")
+                .step(answer("To restart with a new key", false))
+        }
+        CopiedHomeStage::Unlisted => {
+            message!("this machine is a copy with a new node key, which your clubs do not know yet")
+                .step(answer("To add it to your machines", false))
+        }
     }
 }
 

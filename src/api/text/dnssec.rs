@@ -1,7 +1,7 @@
 //! The sentences about DNSSEC validation.
 
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, message},
     plural::to_strings,
 };
 use djdns_page::name::Name;
@@ -45,18 +45,19 @@ pub(super) fn describe_validation_chain(
     format!("DNSSEC: {verdict}{}", zones.iter().enumerate().map(link).collect::<String>())
 }
 
-pub(super) fn describe_stripped_signatures(upstream: &str, source: &str) -> Advice {
-    advice!(
-        "{upstream} strips DNSSEC signatures, so its answers cannot be validated";
-        "Name another resolver in `upstreams` (now from {source}), or set `dnssec = false`"
+pub(super) fn describe_stripped_signatures(upstream: &str, source: &str) -> Message {
+    message!("{upstream} strips DNSSEC signatures, so its answers cannot be validated").step(
+        format!(
+            "Name another resolver in `upstreams` (now from {source}), or set `dnssec = false`"
+        ),
     )
 }
 
-pub(super) fn describe_root_failure(cause: &str, is_of_dates: bool) -> Advice {
-    let advice = if is_of_dates {
+pub(super) fn describe_root_failure(cause: &str, is_of_dates: bool) -> Message {
+    let check = if is_of_dates {
         "Check this machine's clock. Names of time servers still resolve"
     } else {
         "Check `trust-anchor-file` and the upstream resolvers, or update djdns"
     };
-    advice!("public names do not resolve, because DNSSEC validation fails: {cause}"; "{advice}")
+    message!("public names do not resolve, because DNSSEC validation fails: {cause}").step(check)
 }

@@ -3,7 +3,7 @@
 use djdns_base::{
     key::PublicKey,
     util::{
-        advice::{Advice, advice},
+        message::{Message, Step, message, step},
         people::DisplayNames,
         plural::format_count,
     },
@@ -20,6 +20,7 @@ use crate::{
         AccessGrant, GrantHolder, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
         RemovedMemberGrants, StoredAccess,
     },
+    problem::steps::{RemedyPlace, RemedyStep},
     sentence::{ChangeDescription, RichText, SentencePart},
     text::sentence::ReaderContext,
 };
@@ -169,36 +170,48 @@ pub fn describe_stored_access(access: &StoredAccess) -> String {
 }
 
 /// How the user gets rid of a way into this machine.
-fn suggest_removal(access: &StoredAccess) -> String {
+fn suggest_removal(access: &StoredAccess) -> Step {
     match access {
         StoredAccess::Share { name } => {
-            format!("To remove it: `djdns unshare {}`", quote_page_name(name))
+            step!("To remove it: " ["djdns unshare {}", quote_page_name(name)])
         }
         StoredAccess::Secret { id } => {
-            format!("To remove it: `djdns name revoke {}`", shell_quote(id))
+            step!("To remove it: " ["djdns name revoke {}", shell_quote(id)])
         }
         StoredAccess::Agent { name, .. } => {
-            format!("To remove it: `djdns agent remove {}`", shell_quote(name))
+            step!("To remove it: " ["djdns agent remove {}", shell_quote(name)])
         }
         StoredAccess::PlayerPassword => {
-            "For a new one, delete `player-password` in the data directory".to_owned()
+            step!("For a new one, delete `player-password` in the data directory")
         }
         StoredAccess::Passes => {
-            "Once they are open, a replaced pass works until its member uses the newer one"
-                .to_owned()
+            step!("Once they are open, a replaced pass works until its member uses the newer one")
         }
     }
 }
 
+pub(crate) fn reopen_all() -> Step {
+    step!("To open those that you still want: "["djdns repair --reopen"])
+}
+
+pub(crate) fn end_grants(RemovedMemberGrants { page, member, .. }: &RemovedMemberGrants) -> Step {
+    step!("To end that: " ["djdns people {} end {member}", quote_page_name(page)])
+        .action(RemedyPlace::People(page.to_string()))
+}
+
 /// Says what is still closed after a restore.
-pub fn describe_unconfirmed(closed: &[StoredAccess]) -> Advice {
-    let line =
-        |access| format!("* {}. {}", describe_stored_access(access), suggest_removal(access));
-    advice!(
-        "the shares and secrets from a backup stay closed, because you may have closed them since";
-        "{}\nTo open those that you still want: `djdns repair --reopen`",
-        closed.iter().map(line).collect::<Vec<_>>().join("\n")
-    )
+pub fn describe_unconfirmed(closed: &[StoredAccess]) -> Message {
+    let mut message = message!(
+        "the shares and secrets from a backup stay closed, because you may have closed them since"
+    );
+    for access in closed {
+        message = message
+            .cause(format!("* {}", describe_stored_access(access)))
+            .step(suggest_removal(access))
+            .joined(". ")
+            .step(Step::button(RemedyStep::Reopen(access.clone())));
+    }
+    message.step(reopen_all())
 }
 
 fn format_grant_list(
@@ -215,44 +228,50 @@ fn format_grant_list(
 }
 
 impl GrantProblem {
-    /// `command` is that of the problem's remedy.
-    pub fn advice(&self, command: &str, people: &DisplayNames) -> Advice {
+    /// `share_again` has the command that shares a service without a gateway that it refuses.
+    pub(crate) fn message(&self, share_again: Step, people: &DisplayNames) -> Message {
+        let dismiss = |lead: &str| {
+            step!("{lead}"["djdns repair --dismiss"]).action(RemedyStep::DismissRestore)
+        };
+
         match self {
-            GrantProblem::Left(RemovedMemberGrants { page, member, grants }) => {
+            GrantProblem::Left(left @ RemovedMemberGrants { page, member, grants }) => {
                 let line = |grant: &AccessGrant| {
                     describe_member_grant(grant, *member).line(ReaderContext::new(people))
                 };
-                advice!(
-                    "{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page);
-                    "{}\nTo end that: {command}\nThis notice ends {LEFTOVER_GRANTS_DAYS} days after the removal",
-                    format_grant_list(grants, GRANTS_NAMED_MAX, &line)
-                )
+                message!("{} is no longer a member of {}, but still holds:", people.brief_name(member), quote_page_name(page))
+                    .cause(format_grant_list(grants, GRANTS_NAMED_MAX, &line))
+                    .step(end_grants(left))
+                    .cause(format!("This notice ends {LEFTOVER_GRANTS_DAYS} days after the removal"))
             }
-            GrantProblem::GatewayClosed { service, domain, member } => advice!(
+            GrantProblem::GatewayClosed { service, domain, member } => message!(
                 "{} refuses the gateway {}, which is no longer a member's machine", quote_page_name(service), quote_page_name(domain);
-                "It was {}'s machine. To go on without it: {command}\n\
-                 After that, --gateway admits a gateway again. `djdns gateway` on that machine shows its key",
-                people.brief_name(member)
-            ),
+                "It was {}'s machine", people.brief_name(member)
+            )
+            .step(step!("To go on without it: ").and(share_again))
+            .joined(". ")
+            .step(step!("After that, " {"--gateway"} " admits a gateway again. " ["djdns gateway"] " on that machine shows its key")),
             GrantProblem::Unconfirmed(closed) => describe_unconfirmed(closed),
-            GrantProblem::OldMachineListed { page, machine } => advice!(
-                "the machine of the restored backup still opens the services of {}", quote_page_name(page);
-                "If you no longer have it: `djdns machines remove {} {}`\n\
-                 If you keep it: `djdns repair --dismiss`", shell_quote(machine), quote_page_name(page)
-            ),
-            GrantProblem::GatewayMoved { domain, node } => advice!(
-                "the gateway {} has a new key, and services admit only its old key", quote_page_name(domain);
-                "Ask their owners to share them again with --gateway {}={node}\n\
-                 Then run `djdns repair --dismiss`", domain.to_host()
-            ),
+            GrantProblem::OldMachineListed { page, machine } => {
+                let name = quote_page_name(page);
+                let remove = step!("If you no longer have it: " ["djdns machines remove {} {name}", shell_quote(machine)]);
+                message!("the machine of the restored backup still opens the services of {name}")
+                    .step(remove.action(RemedyPlace::People(page.to_string())))
+                    .step(dismiss("If you keep it: "))
+            }
+            GrantProblem::GatewayMoved { domain, node } => {
+                message!("the gateway {} has a new key, and services admit only its old key", quote_page_name(domain))
+                    .step(step!("Ask their owners to share them again with " {"--gateway {}={node}", domain.to_host()}))
+                    .step(dismiss("Then run "))
+            }
             GrantProblem::AgentsCopied(agents) => {
                 let names: Vec<_> = agents.iter().map(quote_page_name).collect();
-                advice!(
+                message!(
                     "the machine of the restored backup may still receive the messages of your agents";
-                    "Both machines have the keys of {}, and each message reaches only one machine\n\
-                     If the old machine still runs, use `djdns agent remove NAME` there\n\
-                     Then run `djdns repair --dismiss` here", names.join(", ")
+                    "Both machines have the keys of {}, and each message reaches only one machine", names.join(", ")
                 )
+                .step(step!("If the old machine still runs, use " ["djdns agent remove NAME"] " there"))
+                .step(dismiss("Then run ").and(" here"))
             }
         }
     }

@@ -1,6 +1,9 @@
 //! Describes links between pages, for voters and for the members of a linked page.
 
-use djdns_base::{id::Id, util::advice::Advice};
+use djdns_base::{
+    id::Id,
+    util::message::{Message, Step, message, step},
+};
 use djdns_page::name::Name;
 
 use super::{
@@ -11,6 +14,7 @@ use super::{
 use crate::{
     links::{CheckedLink, KnownSealChange, LinkCheck, LinkDefect},
     news::{ClubNews, NameEvent},
+    problem::steps::RemedyStep,
     reader_news::OutdatedLink,
     sentence::{DescriptionNote, SentencePart},
 };
@@ -155,14 +159,19 @@ pub fn new_seal_question(name: &Name) -> String {
 }
 
 /// The problem of a member whose parent page has not followed.
-pub fn describe_outdated_link(link: &OutdatedLink, command: &str) -> Advice {
+pub(crate) fn describe_outdated_link(link: &OutdatedLink) -> Message {
     let parent = format_parent_name(&link.name);
-    let fact = format!("{parent} still links the old page of {}", display_domain(&link.name));
-    let remedy = if link.is_asked {
-        format!("The members of {parent} have been asked for the new link")
-    } else {
-        format!("If no other member has asked for the new link yet, run {command}")
-    };
+    let message = message!(
+        "{parent} still links the old page of {}", display_domain(&link.name);
+        "The readers of {parent} get the old records"
+    );
+    if link.is_asked {
+        return message.and(&format!(". The members of {parent} have been asked for the new link"));
+    }
+    message.step(ask_parent(&link.name)).joined(". ")
+}
 
-    Advice::new(fact, format!("The readers of {parent} get the old records. {remedy}"))
+pub(crate) fn ask_parent(page: &Name) -> Step {
+    step!("If no other member has asked for the new link yet, run " ["djdns page ask-parent {}", quote_page_name(page)])
+        .action(RemedyStep::AskForLink { page: page.to_string() })
 }

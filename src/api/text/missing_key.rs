@@ -2,24 +2,27 @@
 
 use std::path::Path;
 
-use djdns_base::util::advice::{Advice, advice};
+use djdns_base::util::message::{Message, step};
 
 use super::shell_word::shell_quote;
-use crate::missing_key::MissingKey;
+use crate::{
+    missing_key::MissingKey,
+    problem::{Remedy, steps::RemedyStep},
+};
 
 /// The loss in one line.
 pub fn title(missing: &MissingKey) -> String {
     format!("your key `{}` ({}) is missing or damaged", missing.name, missing.key.stub())
 }
 
-pub fn advice(missing: &MissingKey) -> Advice {
-    advice!(
-        "{}", title(missing);
-        "You cannot propose or vote with it. Take it from a backup with keys: `djdns repair --from BACKUP`\n\
-         Or use `djdns key import`, or your recovery code with `djdns join INVITATION --recover`\n\
-         To go on without it: `djdns repair --reset {}`",
-        missing.file_name()
-    )
+pub fn message(missing: &MissingKey) -> Message {
+    let name = missing.file_name();
+    Message::new(title(missing))
+        .cause("You cannot propose or vote with it")
+        .step(Remedy::RepairFromBackup.to_step("Take it from a backup with keys: "))
+        .joined(". ")
+        .step(step!("Or use " ["djdns key import"] ", or your recovery code with " ["djdns join INVITATION --recover"]))
+        .step(step!("To go on without it: " ["djdns repair --reset {name}"]).action(RemedyStep::ResetFile { name }))
 }
 
 /// Why an earlier backup stays. `key` is the name of a key that only that backup has.

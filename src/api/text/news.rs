@@ -296,8 +296,8 @@ fn describe_news_item(
             words![proposal, format!(" has {objections}. {reasons}")]
         }
         NewsKind::ContestedKey { member } => {
-            let advice = describe_contested_key(&club.page, member, reader.people);
-            format!("Alarm: {}. {}.", advice.fact, advice.remedy).into()
+            let alarm = describe_contested_key(&club.page, member, reader.people);
+            format!("Alarm: {}. {}.", alarm.fact, alarm.remedy_text()).into()
         }
         NewsKind::Decided { state, is_partial, is_of_others } => {
             let part = if *is_partial { " in part" } else { "" };

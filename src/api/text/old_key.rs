@@ -3,7 +3,7 @@
 use djdns_base::{
     key::PublicKey,
     util::{
-        advice::{Advice, advice},
+        message::{Message, message, step},
         plural::format_count,
     },
 };
@@ -25,14 +25,14 @@ pub const OTHER_PAGES_NOTE: &str = "this covers only the pages on this machine\n
      Add each other club or registry in which you have a vote or a name, and djdns replaces the key there too";
 
 impl OldKeyProblem {
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         match self {
             OldKeyProblem::Remains { grant, is_begun } => {
-                Advice::new(describe_remaining_access(grant), suggest_remedy(grant, *is_begun))
+                advise_on_grant(describe_remaining_access(grant).into(), grant, *is_begun)
             }
             OldKeyProblem::Undecided { selector, is_listed, names } => {
                 let word = shell_quote(selector);
-                let mut fact = if *is_listed {
+                let fact = if *is_listed {
                     format!(
                         "you have not said whether your machine {} was stolen",
                         sanitize(selector)
@@ -42,35 +42,35 @@ impl OldKeyProblem {
                 };
                 let names: Vec<String> =
                     names.iter().map(display_domain).filter(|name| name != selector).collect();
-                if !names.is_empty() {
-                    fact += &format!("\nThat machine has {}", names.join(", "));
-                }
+                let held = if names.is_empty() { String::new() } else { format!("That machine has {}", names.join(", ")) };
 
-                Advice::quoting(fact).then(&format!(
-                    "If it was stolen, run `{RESUME_COMMAND} --stolen {word}`\n\
-                     If not, run `{RESUME_COMMAND} --keep {word}`"
-                ))
+                Message::new(fact)
+                    .cause(held)
+                    .step(step!("If it was stolen, run " ["{RESUME_COMMAND} --stolen {word}"]))
+                    .step(step!("If not, run " ["{RESUME_COMMAND} --keep {word}"]))
             }
-            OldKeyProblem::NotListed { machine } => advice!(
-                "your machine {} is not listed for your new key yet", sanitize(machine);
-                "Run `{RESUME_COMMAND}`"
-            ),
-            OldKeyProblem::Unsearched(page) => advice!(
-                "your old key may own names in {}, whose light copy cannot be searched", display_page_name(page);
-                "Run `djdns page follow {0} --whole`, and djdns hands such names over\n\
-                 If it owns none, run `{RESUME_COMMAND} --keep {0}`", quote_page_name(page)
-            ),
-            OldKeyProblem::Unchecked { cause } => advice!(
-                "djdns cannot check what your old key can still do: {}", sanitize(cause);
-                "Solve that, and run `{RESUME_COMMAND}`"
-            ),
+            OldKeyProblem::NotListed { machine } => {
+                message!("your machine {} is not listed for your new key yet", sanitize(machine))
+                    .step(step!("Run " ["{RESUME_COMMAND}"]))
+            }
+            OldKeyProblem::Unsearched(page) => {
+                let word = quote_page_name(page);
+                message!("your old key may own names in {}, whose light copy cannot be searched", display_page_name(page))
+                    .step(step!("Run " ["djdns page follow {word} --whole"] ", and djdns hands such names over"))
+                    .step(step!("If it owns none, run " ["{RESUME_COMMAND} --keep {word}"]))
+            }
+            OldKeyProblem::Unchecked { cause } => {
+                message!("djdns cannot check what your old key can still do: {}", sanitize(cause))
+                    .step(step!("Solve that, and run " ["{RESUME_COMMAND}"]))
+            }
             OldKeyProblem::More(count) => {
-                advice!("your old key leaves {} to settle", format_count(*count, "more thing"))
+                message!("your old key leaves {} to settle", format_count(*count, "more thing"))
             }
-            OldKeyProblem::NoBackup => advice!(
-                "no backup has your new key yet";
-                "Earlier backups restore only the old key. Run `djdns backup --keys djdns-new.backup`"
-            ),
+            OldKeyProblem::NoBackup => {
+                message!("no backup has your new key yet"; "Earlier backups restore only the old key")
+                    .step(step!("Run " ["djdns backup --keys djdns-new.backup"]))
+                    .joined(". ")
+            }
         }
     }
 }
@@ -121,35 +121,29 @@ fn describe_remaining_access(grant: &AccessGrant) -> String {
     format!("{holder} can still {ability}")
 }
 
-fn suggest_remedy(grant: &AccessGrant, is_begun: bool) -> String {
-    let again = format!("If it fails, run `{RESUME_COMMAND}`");
+fn advise_on_grant(fact: Message, grant: &AccessGrant, is_begun: bool) -> Message {
+    let again = step!("If it fails, run "["{RESUME_COMMAND}"]);
 
     match (&grant.right, grant.right.revocation_method()) {
         (GrantedRight::AgentTasks { agent }, _) => {
-            format!(
-                "Name its senders again with `djdns agent restrict {} --only-from KEY`",
-                shell_quote(agent)
-            )
+            fact.step(step!("Name its senders again with " ["djdns agent restrict {} --only-from KEY", shell_quote(agent)]))
         }
-        (GrantedRight::Gateway { service, .. }, _) => format!(
-            "Run `djdns unshare {} --no-propose`, and share the service without that gateway",
-            quote_page_name(service)
-        ),
-        (GrantedRight::Pass { .. }, _) => {
-            "That ends when your key is replaced in its club".to_owned()
-        }
-        _ if !is_begun => format!("Run `{RESUME_COMMAND}`"),
+        (GrantedRight::Gateway { service, .. }, _) => fact.step(step!(
+            "Run " ["djdns unshare {} --no-propose", quote_page_name(service)] ", and share the service without that gateway"
+        )),
+        (GrantedRight::Pass { .. }, _) => fact.cause("That ends when your key is replaced in its club"),
+        _ if !is_begun => fact.step(step!("Run " ["{RESUME_COMMAND}"])),
         (_, RevocationMethod::ByPresence) => {
-            "That ends when the members have accepted your new key".to_owned()
+            fact.cause("That ends when the members have accepted your new key")
         }
         (GrantedRight::OwnedName { .. }, _) => {
-            format!("You asked the moderators to give the name to your new key. {again}")
+            fact.cause("You asked the moderators to give the name to your new key").step(again).joined(". ")
         }
-        (GrantedRight::ClaimedName { name, .. }, _) => format!(
-            "A vote has to take the name back. {again}\n\
-             Afterwards, `djdns name claim {}` claims it for this machine",
-            quote_page_name(name)
-        ),
-        _ => format!("A vote has to end that. {again}"),
+        (GrantedRight::ClaimedName { name, .. }, _) => fact
+            .cause("A vote has to take the name back")
+            .step(again)
+            .joined(". ")
+            .step(step!("Afterwards, " ["djdns name claim {}", quote_page_name(name)] " claims it for this machine")),
+        _ => fact.cause("A vote has to end that").step(again).joined(". "),
     }
 }

@@ -131,7 +131,7 @@ impl DisplayWithNames for FinalityDelay {
                 write!(f, "final once the new members have finished joining")
             }
             FinalityDelay::Obstacle(obstacle) => {
-                write!(f, "{}", quorum::describe_obstacle(obstacle, people))
+                f.write_str(&quorum::describe_obstacle(obstacle, people).to_text())
             }
             FinalityDelay::NotDue(seconds) => write!(f, "final in {}", lasted(*seconds)),
             FinalityDelay::Recalling => write!(
@@ -161,7 +161,7 @@ impl Proposal {
     pub fn warning_text(&self, people: &DisplayNames) -> Option<String> {
         self.quorum_warning
             .as_ref()
-            .map(|warning| quorum::describe_quorum_warning(warning, people).to_string())
+            .map(|warning| quorum::describe_quorum_warning(warning, people).to_text())
     }
 
     /// Fills in the fields that are not sent.

@@ -2,10 +2,14 @@
 
 use djdns_base::{
     time::{Timestamp, lasted},
-    util::{advice::Advice, people::DisplayNames, plural::singular_or_plural},
+    util::{
+        message::{Message, Step, message, step},
+        people::DisplayNames,
+        plural::singular_or_plural,
+    },
 };
 
-use super::shell_word::shell_quote;
+use super::{display_domain, shell_word::shell_quote};
 use crate::quorum::{
     AlternativeSigners, NextSigner, ParticipantSample, QuorumObstacle, QuorumShortfall,
     QuorumWarning, SealProgress,
@@ -23,55 +27,64 @@ pub(crate) fn describe_quorum_condition(
     }
 }
 
-pub fn describe_obstacle(obstacle: &QuorumObstacle, people: &DisplayNames) -> Advice {
-    let page = &obstacle.page;
+pub fn describe_obstacle(obstacle: &QuorumObstacle, people: &DisplayNames) -> Message {
+    let page = display_domain(&obstacle.page);
     let condition = describe_quorum_condition(&obstacle.shortfall);
-    let fact = format!(
+    let fact = message!(
         "changes of {page} do not become final, though names can still be changed, until {condition}"
     );
-    Advice::in_one_line(fact, suggest_remedies(obstacle, people))
+    add_remedies(fact, obstacle, people)
 }
 
-pub fn describe_quorum_warning(warning: &QuorumWarning, people: &DisplayNames) -> Advice {
+pub fn describe_quorum_warning(warning: &QuorumWarning, people: &DisplayNames) -> Message {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
-            let page = &obstacle.page;
+            let page = display_domain(&obstacle.page);
             let condition = describe_quorum_condition(&obstacle.shortfall);
-            let fact = format!(
+            let fact = message!(
                 "after this change, changes of {page} do not become final until {condition}"
             );
-            Advice::in_one_line(fact, suggest_remedies(obstacle, people))
+            add_remedies(fact, obstacle, people)
         }
-        QuorumWarning::AllNeeded { page, participants } => Advice::new(
-            format!(
-                "after this change, changes of {page} become final only once the nodes of all {participants} participants have \
-                 signed"
-            ),
-            "They need not be on together: `djdns status` says whose turn it is".to_owned(),
-        ),
+        QuorumWarning::AllNeeded { page, participants } => message!(
+            "after this change, changes of {} become final only once the nodes of all {participants} participants have signed",
+            display_domain(page);
+            "They need not be on together"
+        )
+        .step(step!(["djdns status"] " says whose turn it is"))
+        .joined(": "),
     }
 }
 
-fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> String {
+/// The steps stay on the line of the fact.
+fn add_remedies(fact: Message, obstacle: &QuorumObstacle, people: &DisplayNames) -> Message {
+    let steps = suggest_remedies(obstacle, people).into_iter().enumerate();
+    steps.fold(fact, |message, (n, step)| {
+        message.step(step).joined(if n == 0 { ": " } else { "; " })
+    })
+}
+
+fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> Vec<Step> {
     let QuorumObstacle { moved, lost, stranded, unnamed, .. } = obstacle;
     let name = shell_quote(&obstacle.page);
     let listed = |them| format_participants(them, people);
     let mut remedies = Vec::new();
     if moved.count > 0 {
-        remedies.push(format!(
-            "start the old node of {0}, or if it is permanently lost, have {0} run `djdns host {name} \
-             --old-node-lost` here",
-            listed(moved)
+        remedies.push(step!(
+            ("start the old node of {0}, or if it is permanently lost, have {0} run ", listed(moved))
+            ["djdns host {name} --old-node-lost"] " here"
         ));
     }
     if lost.count > 0 {
         let nodes = singular_or_plural(lost.count, "node", "nodes");
-        remedies.push(format!("start the {nodes} of {}", listed(lost)));
+        remedies.push(format!("start the {nodes} of {}", listed(lost)).into());
     }
     if stranded.count > 0 {
-        remedies.push(format!(
-            "start the node that signs for {0}, or if it is permanently lost, have {0} run `djdns host {name} --old-node-lost`",
-            listed(stranded)
+        remedies.push(step!(
+            (
+                "start the node that signs for {0}, or if it is permanently lost, have {0} run ",
+                listed(stranded)
+            )["djdns host {name} --old-node-lost"]
         ));
     }
     if unnamed.count > 0 {
@@ -85,21 +98,18 @@ fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> String 
             new if new == unnamed.count => " right after the change",
             _ => " (new participants: right after the change)",
         };
-        remedies.push(format!("have {} run `djdns host {name}`{place}{after}", listed(unnamed)));
+        remedies
+            .push(step!(("have {} run ", listed(unnamed)) ["djdns host {name}"] "{place}{after}"));
     }
     if lost.count > 0 {
-        let mut remedy = format!(
-            "if a node is permanently lost, have its participant run `djdns host {name} --old-node-lost` on another \
-             machine"
+        let replace = step!(
+            "if a node is permanently lost, have its participant run " ["djdns host {name} --old-node-lost"] " on another machine"
         );
-        if obstacle.can_remove_lost {
-            remedy += &format!(
-                ", or vote them out with `djdns propose {name} participant remove KEY` once enough other nodes can sign"
-            );
-        }
-        remedies.push(remedy);
+        remedies.push(replace.and(obstacle.can_remove_lost.then(|| {
+            step!(", or vote them out with " ["djdns propose {name} participant remove KEY"] " once enough other nodes can sign")
+        })));
     }
-    remedies.join("; ")
+    remedies
 }
 
 /// The first participants, and how many more there are.
@@ -118,10 +128,10 @@ fn format_participants(
 }
 
 /// How far the next seal is, in one line.
-pub fn describe_seal_progress(
+pub fn describe_pending_seal(
     SealProgress { page, percent, next }: &SealProgress,
     people: &DisplayNames,
-) -> String {
+) -> Message {
     let state = match percent {
         None => "has not begun".to_owned(),
         Some(percent) => format!("has {percent} % of its signatures"),
@@ -131,7 +141,8 @@ pub fn describe_seal_progress(
         passes.unwrap_or_default()
     };
     let any = |owners| format_alternative_signers(owners, people);
-    let next = match next {
+    let fact = message!("the next seal of {} {state}", display_domain(page));
+    let next: String = match next {
         NextSigner::Unknown => "no other machine of the page has been seen yet".into(),
         NextSigner::AnyOther => "any other machine of the page must come online next".into(),
         NextSigner::OwnTurn => "it is this machine's turn".into(),
@@ -140,10 +151,11 @@ pub fn describe_seal_progress(
             format!("the machine of {} must come online next{}", any(owners), passes(until))
         }
         NextSigner::Unnamed { until } => {
-            format!(
-                "a participant who has named no machine has to run `djdns host`{}",
+            let host = step!("a participant who has named no machine has to run "["djdns host"](
+                "{}",
                 passes(until)
-            )
+            ));
+            return fact.step(host).joined(": ");
         }
         NextSigner::Online(owners) => {
             format!("the machine of {} is online, but has not signed yet", any(owners))
@@ -153,7 +165,7 @@ pub fn describe_seal_progress(
         }
         NextSigner::OwnSignature => "this machine has not signed yet".into(),
     };
-    format!("the next seal of {page} {state}: {next}")
+    fact.and(": ").and(&next)
 }
 
 fn format_alternative_signers(

@@ -3,7 +3,7 @@
 use djdns_base::{
     id::Id,
     util::{
-        advice::Advice,
+        message::{Message, Step, step},
         plural::{format_count, join_displayed},
     },
 };
@@ -51,11 +51,12 @@ pub(crate) fn describe_successors(news: &SuccessorNews) -> Vec<String> {
 }
 
 /// The problem in `status`.
-pub(crate) fn advice(news: &SuccessorNews) -> Advice {
-    let mut lines = describe_successors(news);
-    lines.push(format!("This machine still uses the old page. {}", suggest_next_step(news)));
-
-    Advice::new(headline(news), lines.join("\n"))
+pub(crate) fn message(news: &SuccessorNews) -> Message {
+    Message::new(headline(news))
+        .cause(describe_successors(news).join("\n"))
+        .cause("This machine still uses the old page")
+        .step(suggest_next_step(news))
+        .joined(". ")
 }
 
 /// The text of a notice.
@@ -63,12 +64,12 @@ pub(crate) fn notice_text(news: &SuccessorNews) -> String {
     let sentences = [headline(news)]
         .into_iter()
         .chain(describe_successors(news))
-        .chain([suggest_next_step(news)]);
+        .chain([suggest_next_step(news).to_text()]);
     join_displayed(sentences, ". ")
 }
 
 /// Only a successor without surprises is suggested before the reader has seen the comparison.
-fn suggest_next_step(news: &SuccessorNews) -> String {
+fn suggest_next_step(news: &SuccessorNews) -> Step {
     let page = quote_page_name(&news.selector);
     let is_plain = |candidate: &&SuccessorCandidate| {
         let is_same =
@@ -77,9 +78,13 @@ fn suggest_next_step(news: &SuccessorNews) -> String {
     };
 
     match news.successors.first().filter(is_plain) {
-        Some(offered) => format!("To follow: `djdns page switch {page} {}`", offered.page.short()),
-        None => format!("To compare and decide: `djdns page successors {page}`"),
+        Some(offered) => step!("To follow: " ["djdns page switch {page} {}", offered.page.short()]),
+        None => compare_successors(news),
     }
+}
+
+pub(crate) fn compare_successors(news: &SuccessorNews) -> Step {
+    step!("To compare and decide: " ["djdns page successors {}", quote_page_name(&news.selector)])
 }
 
 /// Why a successor whose endorsers hold this power is offered to a reader, or is not. Each line is a sentence without its period.

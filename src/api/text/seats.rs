@@ -1,7 +1,7 @@
 //! The sentences about lent seats (G6, S2).
 
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, Step, message, step},
     people::DisplayNames,
     plural::{format_count, format_percent, join_displayed, singular_or_plural},
 };
@@ -9,11 +9,12 @@ use djdns_governance::lent_seats::SingleNodeRisk;
 use djdns_page::name::Name;
 
 use super::{
-    capitalize, display_domain,
+    display_domain,
     plain_text::sanitize,
     shell_word::{quote_page_name, shell_quote},
 };
 use crate::{
+    problem::steps::{RemedyPlace, RemedyStep},
     seats::{
         DepartureForecast, DepartureKind, NodePower, OwnSeatLoan, SeatLoanObstacle,
         SeatLoanPreview, SeatLoanProblem, SeatOverview, SeatProblem,
@@ -59,7 +60,7 @@ fn risk_verb(risk: SingleNodeRisk) -> &'static str {
 }
 
 /// Where a seat would go and what that node could do, or why the seat cannot be lent.
-pub fn describe_loan_preview(preview: &SeatLoanPreview, people: &DisplayNames) -> Advice {
+pub fn describe_loan_preview(preview: &SeatLoanPreview, people: &DisplayNames) -> Message {
     let page = display_domain(&preview.page);
     let target = match &preview.target {
         Ok(target) => target,
@@ -71,10 +72,10 @@ pub fn describe_loan_preview(preview: &SeatLoanPreview, people: &DisplayNames) -
     let fact =
         format!("{} would sign for {}", describe_node(target, people), format_seat_share(target));
     let risk = target.risk.map(|risk| format!("With that, it could {} {page}", risk_verb(risk)));
-    Advice::new(fact, risk.unwrap_or_default())
+    Message::new(fact).cause(risk.unwrap_or_default())
 }
 
-fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Advice {
+fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str) -> Message {
     let cause = match obstacle {
         SeatLoanObstacle::NotMember => format!("{delegate} is not a member of {page}"),
         SeatLoanObstacle::NoNode => format!("{delegate} has not chosen a machine for {page}"),
@@ -88,61 +89,58 @@ fn describe_loan_obstacle(obstacle: SeatLoanObstacle, page: &str, delegate: &str
                 .to_owned()
         }
     };
-    Advice::new(format!("your seat cannot be lent to {delegate}"), cause)
+    message!("your seat cannot be lent to {delegate}").cause(cause)
 }
 
-pub fn explain_machine_list_full() -> Advice {
-    advice!(
-        "your seat cannot be lent, because you list too many machines in this page";
-        "Remove a machine that you no longer use. `djdns machines` lists them"
-    )
+pub fn explain_machine_list_full() -> Message {
+    message!("your seat cannot be lent, because you list too many machines in this page")
+        .step("Remove a machine that you no longer use")
+        .step(step!(["djdns machines"] " lists them"))
+        .joined(". ")
 }
 
 /// Says when the lender's machine may go off. `has_end`: the loan of the vote has an end.
-pub fn describe_seat_lent(target: &NodePower, has_end: bool, people: &DisplayNames) -> Advice {
-    let advice = advice!(
-        "your seat moves to {} with the next final change", describe_node(target, people);
-        "Keep your machine on until then. `djdns status` says when it may go off"
-    );
+pub fn describe_seat_lent(target: &NodePower, has_end: bool, people: &DisplayNames) -> Message {
     let end =
         "The end date is for the vote. The seat returns when you use djdns again after that date";
-    advice.then(if has_end { end } else { "" })
+    message!("your seat moves to {} with the next final change", describe_node(target, people))
+        .step("Keep your machine on until then")
+        .step(step!(["djdns status"] " says when it may go off"))
+        .joined(". ")
+        .cause(if has_end { end } else { "" })
 }
 
 /// For a participant who has lent only her vote.
-pub fn explain_seat_not_lent() -> Advice {
-    advice!(
-        "your machine still has to sign final changes for you";
-        "Before you switch it off for long, lend your seat too, with --seat"
-    )
+pub fn explain_seat_not_lent() -> Message {
+    message!("your machine still has to sign final changes for you")
+        .step(step!("Before you switch it off for long, lend your seat too, with " {"--seat"}))
 }
 
 /// For a participant who has changed the loan of her vote, but not of her seat.
-pub fn explain_seat_loan_unchanged(delegate: &str) -> Advice {
-    advice!("your seat stays lent to {delegate}"; "--seat moves it with the vote, and --back returns it")
+pub fn explain_seat_loan_unchanged(delegate: &str) -> Message {
+    message!("your seat stays lent to {delegate}")
+        .step(step!({"--seat"} " moves it with the vote, and " {"--back"} " returns it"))
 }
 
 /// What is at stake if a member replaces a node that runs, but holds back its vote.
-pub fn describe_withholding_node(page: &Name) -> Advice {
-    advice!(
+pub fn describe_withholding_node(page: &Name) -> Message {
+    message!(
         "your old machine still runs, but has not signed an overdue change of {}", display_domain(page);
-        "If it signs again, both machines vote for you, and the page can fork\n\
-         If you have that machine, switch it off first. If it was stolen, also replace your key"
+        "If it signs again, both machines vote for you, and the page can fork"
     )
+    .step("If you have that machine, switch it off first. If it was stolen, also replace your key")
 }
 
-pub fn describe_seat_return(page: &Name) -> Advice {
-    advice!(
+pub fn describe_seat_return(page: &Name) -> Message {
+    message!(
         "your seat returns to this machine with the next final change of {}", display_domain(page);
         "From then on, changes need this machine's signature"
     )
 }
 
-pub fn explain_delayed_return() -> Advice {
-    advice!(
-        "your seat cannot return before its loan is final";
-        "Take it back again after the next final change"
-    )
+pub fn explain_delayed_return() -> Message {
+    message!("your seat cannot return before its loan is final")
+        .step("Take it back again after the next final change")
 }
 
 /// Offers to lend the seat with the vote. `loan` has a target.
@@ -154,7 +152,7 @@ pub fn seat_loan_prompt(loan: &SeatLoanPreview, people: &DisplayNames) -> String
     if loan.needs_consent {
         return format!("{SEAT_EXPLANATION}\n{question}");
     }
-    format!("{SEAT_EXPLANATION}\n{}\n{question}", describe_loan_preview(loan, people))
+    format!("{SEAT_EXPLANATION}\n{}\n{question}", describe_loan_preview(loan, people).to_text())
 }
 
 /// What a powerful node can do.
@@ -202,29 +200,33 @@ pub fn status_lines(overview: &SeatOverview, people: &DisplayNames) -> Vec<Strin
 }
 
 impl SeatProblem {
-    pub fn advice(&self, people: &DisplayNames) -> Advice {
-        let move_seat = |page: &Name| {
-            format!(
-                "lend it again with `djdns delegate {0} --to NAME --seat`, or take it back with `djdns delegate {0} --back`",
-                quote_page_name(page)
-            )
+    pub fn message(&self, people: &DisplayNames) -> Message {
+        let lend_again = |lead: &str, page: &Name| step!("{lead} it again with " ["djdns delegate {} --to NAME --seat", quote_page_name(page)]);
+        let take_back = |page: &Name| step!("take it back with " ["djdns delegate {} --back", quote_page_name(page)]);
+        let take_over = |lead: &str, page: &Name| {
+            step!("{lead}" ["djdns host {} --old-node-lost", quote_page_name(page)])
+                .action(RemedyStep::TakeOverSeat { page: page.to_string() })
         };
 
         match self {
-            SeatProblem::Concentrated { page, node } => Advice::new(
-                describe_powerful_node(node, page, people),
-                format!(
-                    "{} of them {} lent. A lender can move her seat: {}",
-                    node.borrowed,
-                    singular_or_plural(node.borrowed, "is", "are"),
-                    move_seat(page)
-                ),
-            ),
-            SeatProblem::Orphaned { page, node } => advice!(
+            SeatProblem::Concentrated { page, node } => Message::new(describe_powerful_node(node, page, people))
+                .cause(format!("{} of them {} lent", node.borrowed, singular_or_plural(node.borrowed, "is", "are")))
+                .step(lend_again("A lender can move her seat: lend", page))
+                .joined(". ")
+                .step(take_back(page))
+                .joined(", or ")
+                .step(Step::button(RemedyPlace::People(page.to_string()))),
+            SeatProblem::Orphaned { page, node } => message!(
                 "a machine that no member has any more signs for {} in {}", format_count(node.borrowed, "lent seat"), display_domain(page);
-                "It is {}, with {} of the power. Only a lender can move her seat: {}\n\
-                 To remove the lenders who do not return within a month: `djdns people {} prune`",
-                describe_node(node, people), format_percent(node.share_bp), move_seat(page), quote_page_name(page)
+                "It is {}, with {} of the power", describe_node(node, people), format_percent(node.share_bp)
+            )
+            .step(lend_again("Only a lender can move her seat: lend", page))
+            .joined(". ")
+            .step(take_back(page))
+            .joined(", or ")
+            .step(
+                step!("To remove the lenders who do not return within a month: " ["djdns people {} prune", quote_page_name(page)])
+                    .action(RemedyPlace::People(page.to_string())),
             ),
             SeatProblem::Own { page, delegate, trouble } => {
                 let delegate = people.brief_name(delegate);
@@ -236,58 +238,58 @@ impl SeatProblem {
                         "on a machine that is lost or was not seen for a week"
                     }
                 };
-                let remedy = match trouble {
-                    SeatLoanProblem::NoQuorum => format!(
-                        "Too few machines can sign, so no final change can move the seat\n\
-                         If that machine is gone for good, run `djdns host {} --old-node-lost` here. If it still runs, the page can fork",
-                        quote_page_name(page)
-                    ),
-                    _ => capitalize(&move_seat(page)),
-                };
-                Advice::new(
-                    format!(
-                        "your seat in {} is still lent to {delegate}, {cause}",
-                        display_domain(page)
-                    ),
-                    remedy,
-                )
+                let fact = message!("your seat in {} is still lent to {delegate}, {cause}", display_domain(page));
+                match trouble {
+                    SeatLoanProblem::NoQuorum => fact
+                        .cause("Too few machines can sign, so no final change can move the seat")
+                        .step(take_over("If that machine is gone for good, run ", page))
+                        .and(" here. If it still runs, the page can fork"),
+                    _ => fact
+                        .step(lend_again("Lend", page).action(RemedyPlace::Lending(page.to_string())))
+                        .step(take_back(page).action(RemedyStep::TakeLoanBack { page: page.to_string() }))
+                        .joined(", or "),
+                }
             }
-            SeatProblem::OnGoneMachine { page, machine } => advice!(
+            SeatProblem::OnGoneMachine { page, machine } => message!(
                 "your lost machine {} still makes changes of {} final for you", sanitize(machine), display_domain(page);
-                "This machine takes over by itself when a peer confirms that its copy is current, unless your key has a passphrase\n\
-                 To take over now: `djdns host {} --old-node-lost`",
-                quote_page_name(page)
-            ),
-            SeatProblem::AwaitsOldMachine { page } => advice!(
+                "This machine takes over by itself when a peer confirms that its copy is current, unless your key has a passphrase"
+            )
+            .step(take_over("To take over now: ", page)),
+            SeatProblem::AwaitsOldMachine { page } => message!(
                 "your old machine still signs for you in {}, and it is off", display_domain(page);
-                "This machine takes over with the next final change, which may need the old machine. If you can, start it once more\n\
-                 If it is gone for good: `djdns host {} --old-node-lost`",
-                quote_page_name(page)
-            ),
-            SeatProblem::OldMachineWithholds { page } => advice!(
+                "This machine takes over with the next final change, which may need the old machine"
+            )
+            .step("If you can, start it once more")
+            .joined(". ")
+            .step(take_over("If it is gone for good: ", page)),
+            SeatProblem::OldMachineWithholds { page } => message!(
                 "your old machine runs, but has not signed the change that moves your seat in {}", display_domain(page);
-                "It may be waiting for other machines. If you can, check it there\n\
-                 If it was stolen: `djdns host {} --old-node-lost`",
-                quote_page_name(page)
-            ),
-            SeatProblem::AwaitsOtherMachine { page } => advice!(
-                "another machine signs for you in {}, and it is off\n\
-                 If you have taken back a lent seat, that is the machine of your former delegate. Have it started, if you can",
-                display_domain(page);
-                "If it is gone for good: `djdns host {} --old-node-lost`", quote_page_name(page)
-            ),
-            SeatProblem::OnLaterMachine { page, machine } => advice!(
-                "the machine {} has replaced the machine of the restored backup, and still signs in {}", sanitize(machine), display_domain(page);
-                "If it was yours and is gone for good, run `djdns host {} --old-node-lost` here\n\
-                 If it still runs: `djdns repair --dismiss`",
-                quote_page_name(page)
-            ),
-            SeatProblem::NotLent { page, delegate } => advice!(
-                "your seat in {} was not lent to {} when you joined, so this machine has to sign", display_domain(page), sanitize(delegate);
-                "To see why, or to try again: `djdns delegate {0} --to {1} --seat`\n\
-                 To keep the seat: `djdns host {0}`",
-                quote_page_name(page), shell_quote(sanitize(delegate))
-            ),
+                "It may be waiting for other machines"
+            )
+            .step("If you can, check it there")
+            .joined(". ")
+            .step(take_over("If it was stolen: ", page)),
+            SeatProblem::AwaitsOtherMachine { page } => message!(
+                "another machine signs for you in {}, and it is off", display_domain(page);
+                "If you have taken back a lent seat, that is the machine of your former delegate"
+            )
+            .step("Have it started, if you can")
+            .joined(". ")
+            .step(take_over("If it is gone for good: ", page)),
+            SeatProblem::OnLaterMachine { page, machine } => message!(
+                "the machine {} has replaced the machine of the restored backup, and still signs in {}",
+                sanitize(machine), display_domain(page)
+            )
+            .step(take_over("If it was yours and is gone for good, run ", page).and(" here"))
+            .step(step!("If it still runs: " ["djdns repair --dismiss"]).action(RemedyStep::DismissRestore)),
+            SeatProblem::NotLent { page, delegate } => {
+                let word = quote_page_name(page);
+                let delegate = sanitize(delegate);
+                let again = step!("To see why, or to try again: " ["djdns delegate {word} --to {} --seat", shell_quote(&delegate)]);
+                message!("your seat in {} was not lent to {delegate} when you joined, so this machine has to sign", display_domain(page))
+                    .step(again.action(RemedyPlace::Lending(page.to_string())))
+                    .step(step!("To keep the seat: " ["djdns host {word}"]).action(RemedyStep::Host { page: page.to_string() }))
+            }
         }
     }
 }
@@ -341,36 +343,34 @@ fn describe_remaining_power(departure: &DepartureForecast) -> Vec<String> {
 }
 
 /// The proposals that a new loan completes.
-fn describe_passing_proposals(departure: &DepartureForecast, people: &DisplayNames) -> Advice {
+fn describe_passing_proposals(departure: &DepartureForecast, people: &DisplayNames) -> Message {
     let lines = departure
         .passing
         .iter()
         .map(|(id, subject)| format!("{} {}", id.short(), subject.in_plain_words(people)));
-    advice!(
-        "with your lent vote, {} would pass at once", format_count(departure.passing.len(), "open proposal");
-        "{}\nTo prevent that, reject first: `djdns vote {} ID --reject`", join_displayed(lines, "\n"), quote_page_name(&departure.page)
-    )
+    message!("with your lent vote, {} would pass at once", format_count(departure.passing.len(), "open proposal"))
+        .cause(join_displayed(lines, "\n"))
+        .step(step!("To prevent that, reject first: " ["djdns vote {} ID --reject", quote_page_name(&departure.page)]))
 }
 
 /// What would remain without a delegate, and who has vanished.
-pub fn describe_departure(departure: &DepartureForecast, people: &DisplayNames) -> Advice {
+pub fn describe_departure(departure: &DepartureForecast, people: &DisplayNames) -> Message {
     let delegates = match &departure.members[..] {
         [] => "this machine".to_owned(),
         [member] => people.brief_name(member),
         _ => "these members".to_owned(),
     };
     let fact = format!("{} to {delegates}", format_loan_counts(departure));
-    let mut advice = Advice::new(fact, describe_remaining_power(departure).join("\n"));
-    if !departure.passing.is_empty() {
-        let of_loans = if departure.lenders + departure.borrowed > 0 {
-            advice.to_string()
-        } else {
-            String::new()
-        };
-        advice = describe_passing_proposals(departure, people).then(&of_loans);
-    }
+    let of_loans = Message::new(fact).cause(describe_remaining_power(departure).join("\n"));
+    let message = if departure.passing.is_empty() {
+        of_loans
+    } else if departure.lenders + departure.borrowed > 0 {
+        describe_passing_proposals(departure, people).then(of_loans)
+    } else {
+        describe_passing_proposals(departure, people)
+    };
     if departure.vanished.is_empty() {
-        return advice;
+        return message;
     }
 
     let count = departure.vanished_count;
@@ -380,7 +380,7 @@ pub fn describe_departure(departure: &DepartureForecast, people: &DisplayNames) 
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    advice.then(&format!(
+    message.cause(format!(
         "{} {} long been absent: {}{more}\n\
          If they are removed first, the remaining votes and seats weigh more",
         format_count(count, "member"),
@@ -410,22 +410,29 @@ pub(crate) fn add_departure_notes(
 }
 
 /// For a delegate who has given up a machine that has borrowed seats.
-pub fn warn_of_orphaned_seats(seats: usize, page: &Name, is_lost: bool) -> Advice {
+pub fn warn_of_orphaned_seats(seats: usize, page: &Name, is_lost: bool) -> Message {
+    let seats = format_count(seats, "lent seat");
     if is_lost {
-        return advice!(
-            "your lost machine signed for {} in {}", format_count(seats, "lent seat"), display_domain(page);
-            "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how\n\
-             If its disk is destroyed or wiped, a machine that restores its backup with `restore --same-node` keeps the seats"
-        );
+        return ask_lenders(message!("your lost machine signed for {seats} in {}", display_domain(page))).step(step!(
+            "If its disk is destroyed or wiped, a machine that restores its backup with " ["restore --same-node"] " keeps the seats"
+        ));
     }
 
-    advice!(
-        "your previous machine still has to sign for {} in {}", format_count(seats, "lent seat"), display_domain(page);
-        "Only a lender can move her seat. If you can, keep that machine on until the lenders have run \
-         `djdns delegate {} --to NAME --seat` again\n\
-         To move with the seats, back it up with its keys, wipe it, and restore it on a new machine with `restore --same-node`",
-        quote_page_name(page)
-    )
+    message!("your previous machine still has to sign for {seats} in {}", display_domain(page); "Only a lender can move her seat")
+        .step(step!(
+            "If you can, keep that machine on until the lenders have run " ["djdns delegate {} --to NAME --seat", quote_page_name(page)]
+            " again"
+        ))
+        .joined(". ")
+        .step(step!(
+            "To move with the seats, back it up with its keys, wipe it, and restore it on a new machine with " ["restore --same-node"]
+        ))
+}
+
+fn ask_lenders(fact: Message) -> Message {
+    fact.cause("Only a lender can move her seat")
+        .step(step!("Ask the lenders to run " ["djdns status"] ", which shows how"))
+        .joined(". ")
 }
 
 /// The question of a restore.
@@ -439,13 +446,17 @@ pub fn warn_of_seats_on_old_node(
     seats: usize,
     page: &Name,
     data_dir: Option<&std::path::Path>,
-) -> Advice {
-    let advice = advice!(
-        "the old machine signed for {} in {}, and this machine does not", format_count(seats, "lent seat"), display_domain(page);
-        "Only a lender can move her seat. Ask the lenders to run `djdns status`, which shows how"
+) -> Message {
+    let seats = format_count(seats, "lent seat");
+    let fact = message!(
+        "the old machine signed for {seats} in {}, and this machine does not",
+        display_domain(page)
     );
-    let Some(dir) = data_dir else { return advice };
-    advice.then(&format!("If the old disk is destroyed or wiped, delete {} and restore with --same-node, which keeps the seats", dir.display()))
+    ask_lenders(fact).step(data_dir.map(|dir| {
+        step!(
+            ("If the old disk is destroyed or wiped, delete {} and restore with ", dir.display()) {"--same-node"} ", which keeps the seats"
+        )
+    }))
 }
 
 /// Confirms a newcomer's choice.

@@ -8,7 +8,7 @@ use djdns_base::{
     key::PublicKey,
     time::Timestamp,
     util::{
-        advice::{Advice, advice},
+        message::{Message, message, step},
         people::DisplayNames,
         plural::{format_count, singular_or_plural},
     },
@@ -391,7 +391,7 @@ fn describe_sealing_readiness(stored: &StoredSuccessor) -> CardLine {
         return CardLine::Warning(format!(
             "{}. {}.",
             super::capitalize(&warning.fact),
-            warning.remedy
+            warning.remedy_text()
         ));
     }
     CardLine::Fact(match stored.height {
@@ -407,7 +407,7 @@ fn describe_sealing_readiness(stored: &StoredSuccessor) -> CardLine {
 }
 
 /// The warning if the members who can sign do not reach the quorum of a successor.
-pub fn warn_if_too_few_signers(stored: &StoredSuccessor) -> Option<Advice> {
+pub fn warn_if_too_few_signers(stored: &StoredSuccessor) -> Option<Message> {
     warn_if_quorum_unreachable(stored.shares, stored.able_power, stored.quorum)
 }
 
@@ -416,9 +416,9 @@ pub fn warn_if_quorum_unreachable(
     shares: PowerShares,
     able_power: u64,
     quorum: u64,
-) -> Option<Advice> {
+) -> Option<Message> {
     (able_power < quorum).then(|| {
-        advice!(
+        message!(
             "the new page may be locked too, because too few of its members can sign";
             "It needs {}, and only {} had a machine of their own online lately. Loans do not carry over, so each lender has to \
              switch on a machine once",
@@ -468,58 +468,64 @@ pub(crate) fn describe_event(event: SuccessorEvent) -> &'static str {
 }
 
 impl RenewalProblem {
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         let name = display_domain(&self.name);
         let page = quote_page_name(&self.selector);
 
+        let compare = |lead: &str| step!("{lead}: "["djdns page successors {page}"]);
+
         match &self.state {
-            RenewalState::Offered(1) => advice!(
-                "members have renewed {name}, and the new page waits for your approval";
-                "Compare it with the old page, and switch: `djdns page switch {page}`"
-            ),
-            RenewalState::Offered(count) => advice!(
-                "members endorse {count} rival pages as the renewal of {name}";
-                "Compare them: `djdns page successors {page}`"
-            ),
-            RenewalState::LeftOut => advice!(
+            RenewalState::Offered(1) => {
+                message!("members have renewed {name}, and the new page waits for your approval")
+                    .step(step!("Compare it with the old page, and switch: " ["djdns page switch {page}"]))
+            }
+            RenewalState::Offered(count) => {
+                message!("members endorse {count} rival pages as the renewal of {name}").step(compare("Compare them"))
+            }
+            RenewalState::LeftOut => message!(
                 "members endorse a new page for {name} that leaves you out";
-                "This machine stays on the old page. See who endorses the new page: `djdns page successors {page}`\n\
-                 Once most of the club has moved, `djdns status` shows how you ask to come back"
-            ),
-            RenewalState::LeftBehind(successor) => advice!(
-                "members endorse a new page for {name} that leaves you out";
-                "To see it, follow it and ask to come back: `djdns page switch {page} {} --rejoin`", successor.short()
-            ),
-            RenewalState::Deserted => advice!(
+                "This machine stays on the old page"
+            )
+            .step(compare("See who endorses the new page"))
+            .joined(". ")
+            .step(step!("Once most of the club has moved, " ["djdns status"] " shows how you ask to come back")),
+            RenewalState::LeftBehind(successor) => {
+                message!("members endorse a new page for {name} that leaves you out").step(step!(
+                    "To see it, follow it and ask to come back: " ["djdns page switch {page} {} --rejoin", successor.short()]
+                ))
+            }
+            RenewalState::Deserted => message!(
                 "most members of {name} have moved to a new page, so changes of the old page do not become final";
-                "You have declined the new page. To look at it again: `djdns page successors {page}`"
-            ),
-            RenewalState::EqualRival(rival) => advice!(
-                "another member has renewed {name} in the same way, and all machines offer that page";
-                "Switch to it: `djdns page switch {page} {}`", rival.short()
-            ),
-            RenewalState::StrongerRival => advice!(
-                "more members endorse another new page for {name} than the page that you switched to";
-                "Compare them: `djdns page successors {page}`"
-            ),
-            RenewalState::NotEndorsed => advice!(
-                "the other members of {name} do not see that you have switched to its new page";
-                "Sign your endorsement: `djdns page switch {page}`"
-            ),
-            RenewalState::TooFewSwitched { successor, shares, hosted, quorum } => advice!(
+                "You have declined the new page"
+            )
+            .step(compare("To look at it again"))
+            .joined(". "),
+            RenewalState::EqualRival(rival) => {
+                message!("another member has renewed {name} in the same way, and all machines offer that page")
+                    .step(step!("Switch to it: " ["djdns page switch {page} {}", rival.short()]))
+            }
+            RenewalState::StrongerRival => {
+                message!("more members endorse another new page for {name} than the page that you switched to")
+                    .step(compare("Compare them"))
+            }
+            RenewalState::NotEndorsed => {
+                message!("the other members of {name} do not see that you have switched to its new page")
+                    .step(step!("Sign your endorsement: " ["djdns page switch {page}"]))
+            }
+            RenewalState::TooFewSwitched { successor, shares, hosted, quorum } => message!(
                 "the new page of {} waits for more members", display_domain(successor);
-                "Its {}\nEach member approves it in `djdns inbox`, or under Votes in the console\n\
-                 If they do not follow, take it back: `djdns page switch {page} --back`",
-                describe_awaited_switches(*shares, *hosted, *quorum)
-            ),
-            RenewalState::MissedChanges(count) => advice!(
-                "the old page of {name} has changed {}, and the new page has not", format_count(*count, "name");
-                "See the changes, and propose or dismiss them: `djdns page successors {page}`"
-            ),
-            RenewalState::MissedRemovals(count) => advice!(
-                "the new page of {name} has {} that the old page no longer has", format_count(*count, "member");
-                "See who, and propose the removal or dismiss it: `djdns page successors {page}`"
-            ),
+                "Its {}", describe_awaited_switches(*shares, *hosted, *quorum)
+            )
+            .step(step!("Each member approves it in " ["djdns inbox"] ", or under Votes in the console"))
+            .step(step!("If they do not follow, take it back: " ["djdns page switch {page} --back"])),
+            RenewalState::MissedChanges(count) => {
+                message!("the old page of {name} has changed {}, and the new page has not", format_count(*count, "name"))
+                    .step(compare("See the changes, and propose or dismiss them"))
+            }
+            RenewalState::MissedRemovals(count) => {
+                message!("the new page of {name} has {} that the old page no longer has", format_count(*count, "member"))
+                    .step(compare("See who, and propose the removal or dismiss it"))
+            }
         }
     }
 }

@@ -4,7 +4,7 @@ use djdns_base::{
     id::Id,
     time::{Timestamp, lasted},
     util::{
-        advice::{Advice, advice},
+        message::{Message, Step, message, step},
         plural::{format_count, join_displayed, singular_or_plural, size},
     },
 };
@@ -12,7 +12,10 @@ use djdns_page::name::Name;
 
 use super::{capitalize, display_domain, shell_word::quote_page_name};
 use crate::{
-    problem::FetchProgress,
+    problem::{
+        FetchProgress,
+        steps::{RemedyPlace, RemedyStep},
+    },
     tree::{PageStorageState, TreeRow, TreeSummary},
 };
 
@@ -47,16 +50,19 @@ pub fn page_remark(row: &TreeRow) -> &'static str {
 }
 
 /// For a host that has no space for some subpages of a page.
-pub(crate) fn subpages_without_space(page: &Name, count: usize, first: &[Name]) -> Advice {
+pub(crate) fn subpages_without_space(page: &Name, count: usize, first: &[Name]) -> Message {
     let names = join_displayed(first.iter().map(display_domain), ", ");
     let more = if count > first.len() { " and more" } else { "" };
 
-    advice!(
+    message!(
         "this machine has no space to keep {} of {}", format_count(count, "subpage"), display_domain(page);
-        "Left out: {names}{more}\n\
-         Their names may fail while their own machines are off, and `requests --approve` may skip their requests for a newer seal\n\
-         To keep all of them: `djdns page follow {} --tree`",
-        quote_page_name(page)
+        "Left out: {names}{more}\nTheir names may fail while their own machines are off"
+    )
+    .step(step!(["requests --approve"] " may skip their requests for a newer seal"))
+    .joined(", and ")
+    .step(
+        step!("To keep all of them: " ["djdns page follow {} --tree", quote_page_name(page)])
+            .action(RemedyStep::KeepWholeTree { page: page.to_string() }),
     )
 }
 
@@ -84,17 +90,32 @@ pub fn summarize_tree(tree: &TreeSummary) -> String {
 }
 
 /// What a followed tree lacks, and what to do.
-pub(crate) fn describe_incomplete_tree(tree: &TreeSummary) -> Advice {
+pub(crate) fn describe_incomplete_tree(tree: &TreeSummary) -> Message {
     let name = quote_page_name(&tree.name);
-    let summary = summarize_tree(tree);
+    let summary = Message::new(summarize_tree(tree));
 
     if tree.excess > 0 {
-        advice!("{summary}"; "To allow more space: `djdns page follow {name} --tree --max-size SIZE`")
+        let allow =
+            step!("To allow more space: "["djdns page follow {name} --tree --max-size SIZE"]);
+        summary.step(allow.action(RemedyStep::KeepWholeTree { page: tree.name.to_string() }))
     } else if tree.missing > 0 {
-        advice!("{summary}"; "They are fetched when their hosts are reached. `djdns page list --tree` shows them")
+        summary
+            .cause("They are fetched when their hosts are reached")
+            .step(list_tree())
+            .joined(". ")
     } else {
-        advice!("the followed tree at `{name}` has no page: the name is neither linked nor trusted"; "To stop following it: `djdns page follow {name} --no-tree`")
+        message!(
+            "the followed tree at `{name}` has no page: the name is neither linked nor trusted"
+        )
+        .step(
+            step!("To stop following it: "["djdns page follow {name} --no-tree"])
+                .action(RemedyPlace::Clubs),
+        )
     }
+}
+
+fn list_tree() -> Step {
+    step!(["djdns page list --tree"] " shows them").action(RemedyPlace::Clubs)
 }
 
 /// Why a linked page is not here, and what to do. `progress` is `None` without peers.
@@ -102,26 +123,37 @@ pub(crate) fn explain_missing_linked_page(
     name: &Name,
     page: &Id,
     progress: Option<&FetchProgress>,
-) -> Advice {
+) -> Message {
     let parent = display_domain(name.parent().unwrap_or_else(Name::root));
-    let cause = match progress {
-        None => "It is fetched once `djdns serve` runs with peer connections".to_owned(),
-        Some(FetchProgress::NoSource { connected: 0, .. }) => {
-            "No peer is connected. `djdns peers` shows how peers are found".to_owned()
+    let fact = message!("the linked page {} ({}) is not here", display_domain(name), page.short());
+    match progress {
+        None => {
+            fact.step(step!("It is fetched once " ["djdns serve"] " runs with peer connections"))
         }
-        Some(FetchProgress::NoSource { .. }) => format!(
-            "No host of it was reached: they are off, or the page does not exist. Try again later, or ask the members of `{parent}`"
-        ),
-        Some(running @ FetchProgress::Running { .. }) => {
-            format!("It is arriving: {running}. Try again in a moment")
+        Some(FetchProgress::NoSource { connected: 0, .. }) => fact
+            .cause("No peer is connected")
+            .step(step!(["djdns peers"] " shows how peers are found"))
+            .joined(". "),
+        Some(FetchProgress::NoSource { .. }) => fact
+            .cause("No host of it was reached: they are off, or the page does not exist")
+            .step(format!("Try again later, or ask the members of `{parent}`"))
+            .joined(". "),
+        Some(running @ FetchProgress::Running { .. }) => fact
+            .cause(format!("It is arriving: {running}"))
+            .step("Try again in a moment")
+            .joined(". "),
+        Some(other) => {
+            let mut cause = other.message();
+            cause.fact = capitalize(&cause.fact);
+            fact.then(cause)
         }
-        Some(other) => capitalize(&other.to_string()),
-    };
-    advice!("the linked page {} ({}) is not here", display_domain(name), page.short(); "{cause}")
+    }
 }
 
-pub(crate) fn describe_stale_pages(count: usize) -> Advice {
-    advice!("{} of your followed trees may be outdated", format_count(count, "page"); "Their names still resolve. `djdns page list --tree` shows them")
+pub(crate) fn describe_stale_pages(count: usize) -> Message {
+    message!("{} of your followed trees may be outdated", format_count(count, "page"); "Their names still resolve")
+        .step(list_tree())
+        .joined(". ")
 }
 
 /// Says that a list or a file is incomplete.

@@ -4,7 +4,7 @@ use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{
-        advice::Advice,
+        message::{Message, Step, message, step},
         people::DisplayNames,
         plural::{format_percent, singular_or_plural},
     },
@@ -21,6 +21,7 @@ use super::{
 use crate::{
     absence::LockRisk,
     limits::LOAN_NAMES_MAX,
+    problem::steps::{RemedyPlace, RemedyStep},
     review::{LentVote, VoterGroup},
     sentence::{RichText, SentencePart},
     text::sentence::ReaderContext,
@@ -135,32 +136,31 @@ impl LoanFault {
         }
     }
 
-    /// The advice for a lender whose vote has this fault.
-    pub fn advice(&self, page: &Name, people: &DisplayNames) -> Advice {
-        let seat = match self {
-            LoanFault::Unseen(..) => "If your seat is lent too, `djdns status` says how to move it",
-            _ => "",
-        };
+    /// The message for a lender whose vote has this fault.
+    pub fn message(&self, page: &Name, people: &DisplayNames) -> Message {
+        let take_back =
+            step!("Take it back with " ["djdns delegate {} --back", quote_page_name(page)]);
+        let move_seat = matches!(self, LoanFault::Unseen(..))
+            .then(|| step!("If your seat is lent too, " ["djdns status"] " says how to move it"));
 
-        Advice::new(
-            format!(
-                "your lent vote on {} may not be cast: {}",
-                display_domain(page),
-                self.to_clause(people)
-            ),
-            format!(
-                "Take it back with `djdns delegate {} --back`, or lend it to another member",
-                quote_page_name(page)
-            ),
+        message!(
+            "your lent vote on {} may not be cast: {}",
+            display_domain(page),
+            self.to_clause(people)
         )
-        .then(seat)
+        .step(take_back.action(RemedyStep::TakeLoanBack { page: page.to_string() }))
+        .step(
+            Step::from("lend it to another member").action(RemedyPlace::Lending(page.to_string())),
+        )
+        .joined(", or ")
+        .step(move_seat)
     }
 }
 
 impl VoteFlowEvent {
     /// The text of a notice.
     pub(crate) fn notice_text(&self, page: &Name, people: &DisplayNames) -> String {
-        let advice = match self {
+        let message = match self {
             VoteFlowEvent::Lent { loan, carried } => {
                 let part = match loan.share {
                     BASIS_POINTS => String::new(),
@@ -172,13 +172,13 @@ impl VoteFlowEvent {
                     format_share(*carried)
                 );
             }
-            VoteFlowEvent::Fault(fault) => fault.advice(page, people),
-            VoteFlowEvent::Lock(warning) => warning.advice(page, people),
-            VoteFlowEvent::Silence(voters) => voters.advice(page, people),
+            VoteFlowEvent::Fault(fault) => fault.message(page, people),
+            VoteFlowEvent::Lock(warning) => warning.message(page, people),
+            VoteFlowEvent::Silence(voters) => voters.message(page, people),
         };
 
         // A page's name keeps its case.
-        let line = join_lines(&advice.to_string());
+        let line = join_lines(&message.to_text());
         let begins_with_name = matches!(self, VoteFlowEvent::Lock(warning) if matches!(warning.risk, LockRisk::Growing | LockRisk::NextAbsence));
         if begins_with_name { line } else { super::capitalize(&line) }
     }

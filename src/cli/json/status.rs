@@ -13,7 +13,7 @@ use djdns_api::{
         running::{EncryptedDoors, Rule, UpstreamReport},
     },
     status::UpstreamStatus,
-    text::problem::{problems_in_areas, summarize_health},
+    text::problem::{json::ProblemJson, problems_in_areas, summarize_health},
 };
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_client::{Result, UserStatus};
@@ -71,30 +71,6 @@ pub(crate) struct StatusJson<'r> {
     /// The public and special names for which pages are trusted.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     replaced_names: Vec<&'r Name>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct ProblemJson {
-    /// Stays the same in later versions. [Problems](problems.md) has a heading for each code.
-    code: String,
-    /// `error`, `warning` or `info`.
-    severity: &'static str,
-    area: &'static str,
-    message: String,
-    /// The command to try first.
-    remedy: Option<String>,
-}
-
-impl From<&Problem> for ProblemJson {
-    fn from(problem: &Problem) -> ProblemJson {
-        ProblemJson {
-            code: problem.code(),
-            severity: problem.severity.as_str(),
-            area: problem.area().as_str(),
-            message: problem.to_string(),
-            remedy: problem.remedy.as_ref().map(ToString::to_string),
-        }
-    }
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -15,7 +15,7 @@ use crate::{
     markup::{
         StatusTone, format_count, render_domain_name, render_timestamp, render_untrusted_text,
     },
-    message::render_message,
+    message::render_text,
     ui::{self, Icon},
 };
 
@@ -152,7 +152,7 @@ fn render_list_row(list: &BlockList, viewer: &DnsViewer, now: Timestamp) -> Html
         @if let Some(fault) = &list.fault {
             @let kept = if list.counts.is_some() { "The earlier version stays in use" } else { "" };
             div .list-fault .notice {
-                (render_message(&format!("the last update failed: {fault}\n{}\n{kept}", fault.hint().unwrap_or_default())))
+                (render_text(&format!("the last update failed: {fault}\n{}\n{kept}", fault.hint().unwrap_or_default())))
             }
         }
     };

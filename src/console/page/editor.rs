@@ -4,7 +4,6 @@ use djdns_api::text::{
     change::full_name, display_domain, record_kinds, record_kinds::RecordFormKind,
     spelling::to_unicode_name,
 };
-use djdns_base::util::plural::to_strings;
 use djdns_client::{
     ClientError, Result,
     propose::{
@@ -23,7 +22,6 @@ use crate::{
     markup::{
         StatusTone, build_url, format_count, render_domain_name, render_untrusted_text, sanitize,
     },
-    message::respell,
     name_form,
     name_form::{
         NameInput,
@@ -179,10 +177,10 @@ fn render_open_change(page: &DisplayedPage, change: &OpenChange) -> Html {
         }
         OpenChange::Rename(rename) => format!(
             "Your {noun} to rename {} waits for votes. A change here corrects it.",
-            full_name(&page.info.summary.name, &rename.from)
+            display_domain(full_name(&page.info.summary.name, &rename.from))
         ),
     };
-    ui::notice(StatusTone::Dim, "", html! { p { (render_untrusted_text(&respell(&text))) } })
+    ui::notice(StatusTone::Dim, "", html! { p { (render_untrusted_text(&text)) } })
 }
 
 /// The one form for a name. `name` is `None` for a new name.
@@ -278,7 +276,7 @@ fn render_remove_name_form(
     // Only participants remove many names at once.
     let seat = page.seats.first().filter(|_| is_served);
     let below = seat.and_then(|_| console.client.names_below(page.id(), &name.owner).ok());
-    let below = to_strings(below.unwrap_or_default());
+    let below: Vec<String> = below.unwrap_or_default().iter().map(display_domain).collect();
     let verb = page.button_verb();
     html! {
         form .card .editor method="post" action="do" {
@@ -295,7 +293,7 @@ fn render_remove_name_form(
             @if !below.is_empty() {
                 label .check {
                     input type="checkbox" name="below" checked[form.value_or("below", "") == "on"];
-                    span { "Also remove " (format_count(below.len(), "name")) " below it: " (render_untrusted_text(&respell(&format_first_names(below.iter().map(String::as_str))))) }
+                    span { "Also remove " (format_count(below.len(), "name")) " below it: " (render_untrusted_text(&format_first_names(below.iter().map(String::as_str)))) }
                 }
             }
             @if is_served && !page.is_claimed { (form.render_text_input(TextInput::new("reason", "Reason for the removal (optional)"))) }

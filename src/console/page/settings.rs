@@ -11,7 +11,7 @@ use crate::{
     markup::{
         StatusTone, format_number, render_domain_name, render_timestamp, render_untrusted_text,
     },
-    message::render_message,
+    message::render_text,
     proposals::hidden_field,
     repair::PAGE_FILE_PATH,
     ui,
@@ -97,7 +97,7 @@ fn render_forget_page_form(console: &Console<'_>, page: &DisplayedPage) -> Html 
                     }))
                 }
                 @if let Some(error) = only_copy {
-                    div role="alert" { (ui::notice(StatusTone::Bad, "This may be the only copy", render_message(error))) }
+                    div role="alert" { (ui::notice(StatusTone::Bad, "This may be the only copy", render_text(error))) }
                     label .check { input type="checkbox" name="force" aria-invalid="true"; "Delete it even if it is lost permanently" }
                 }
                 (form.render_form_name_field()) (hidden_field("page", page.id()))

@@ -28,7 +28,7 @@ use crate::{
         StatusTone, badge, build_url, format_number, is_blank, render_sentence, render_timestamp,
         render_untrusted_text, strip_root_dot,
     },
-    message::{render_advice, respell},
+    message::render_notice,
     requests::render_request_badge,
     ui::{avatar, collapsible, equivalent_command, notice},
 };
@@ -82,7 +82,7 @@ impl CardRenderer<'_, '_> {
                         h3 {
                             @match review {
                                 Some(review) => { (voice.render_proposal_sentence(review)) }
-                                None => { (render_untrusted_text(&voice.person_name(&author))) ": " (render_untrusted_text(&respell(&summary))) }
+                                None => { (render_untrusted_text(&voice.person_name(&author))) ": " (render_untrusted_text(&summary)) }
                             }
                         }
                         p .dim .small {
@@ -187,7 +187,7 @@ impl CardRenderer<'_, '_> {
         let reader = ReaderContext::new(self.console.people);
         let due = operation.seal_due.filter(|due| *due > self.console.now);
         html! {
-            @if let Some(warning) = &operation.quorum_warning { (render_advice(StatusTone::Notice, &standing::describe_quorum_warning(warning, reader))) }
+            @if let Some(warning) = &operation.quorum_warning { (render_notice(StatusTone::Notice, &standing::describe_quorum_warning(warning, reader))) }
             @match state {
                 Ratified | Passed => {
                     p .dim .small {

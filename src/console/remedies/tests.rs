@@ -1,99 +1,69 @@
 //! Goes through every kind of problem and remedy.
 
-mod samples;
-
-use djdns_api::{
-    grants::GrantProblem,
-    problem::{
-        InternalProblem, InternalRemedy, OtherProblem, OtherRemedy, ProblemKind, Remedy,
-        steps::ProblemHelp,
-    },
+use djdns_api::testing::{sample_all_variants, sample_problems};
+use djdns_base::util::{
+    message::{Step, message, step},
+    people::DisplayNames,
 };
-use djdns_base::util::people::DisplayNames;
 
-use self::samples::sample_all_variants;
 use super::*;
-use crate::message::{Message, UNWORDED_FACT};
+use crate::message::MessageLayout;
 
-fn all_problems() -> Vec<Problem> {
-    let kinds = sample_all_variants::<ProblemKind>().into_iter().map(Problem::new);
-    // As one variant among many, these would hardly be reached.
-    let internal = sample_all_variants::<InternalProblem>().into_iter().map(Problem::from);
-    kinds.chain(internal).collect()
-}
+const NAME: &str = "xn--kche-0ra.club.";
 
-/// The commands in a text, without those that only show what Home shows too.
-fn list_commands(text: &str) -> Vec<&str> {
-    let commands = text.split('`').skip(1).step_by(2);
-    commands
-        .filter(|code| {
-            code.starts_with("djdns ")
-                && !code.starts_with("djdns status")
-                && *code != "djdns peers"
-        })
-        .collect()
-}
+/// The problems that quote a setting, a host name or a directory, which the user has to find as it is written.
+const LITERAL_CODES: [&str; 9] = [
+    "setting-",
+    "daemon-secondary",
+    "service-fails",
+    "root-names-hidden",
+    "not-carried-over",
+    "old-key",
+    "storage-logs",
+    "storage-page-repaired",
+    "page-damaged",
+];
 
 #[test]
-fn each_remedy_is_a_button_or_needs_an_administrator() {
-    for remedy in sample_all_variants::<Remedy>() {
-        // The problem lists what is closed, with a button for each.
-        let is_listed_by_problem = remedy == Remedy::Other(OtherRemedy(InternalRemedy::Reopen));
-        let problem =
-            Problem::new(ProblemKind::KeyRemoved { selector: String::new() }).with_remedy(remedy);
-        assert!(
-            problem.help() != ProblemHelp::Steps(Vec::new()) || is_listed_by_problem,
-            "{problem:?}"
-        );
+fn each_action_is_read_as_it_was_written() {
+    for action in sample_all_variants::<RemedyStep>(NAME) {
+        assert_eq!(RemedyStep::of(&Step::button(action.clone())), Some(action));
     }
-}
-
-#[test]
-fn each_problem_with_a_command_has_a_button() {
-    // These name a command beside their own remedy, which the daemon adds.
-    let has_own_remedy = |kind: &ProblemKind| {
-        matches!(
-            kind,
-            ProblemKind::AddressLost { .. }
-                | ProblemKind::LightCopyStale { .. }
-                | ProblemKind::AfterRestore { .. }
-        ) || matches!(
-            kind,
-            ProblemKind::Other(OtherProblem(
-                InternalProblem::Grants(GrantProblem::GatewayClosed { .. })
-                    | InternalProblem::NotCarriedOver(_)
-            ))
-        )
-    };
-    let lacks_button = |problem: &Problem| {
-        problem.help() == ProblemHelp::Steps(Vec::new())
-            && !has_own_remedy(&problem.kind)
-            && !list_commands(&problem.to_string()).is_empty()
-    };
-    let lacking: Vec<String> = all_problems()
-        .into_iter()
-        .filter(lacks_button)
-        .map(|problem| problem.to_string())
-        .collect();
-    assert!(lacking.is_empty(), "{lacking:#?}");
 }
 
 #[test]
 fn each_problem_can_be_said_without_a_terminal() {
     let mut faults = Vec::new();
-    for problem in all_problems() {
-        let fact = problem.advice(&DisplayNames::default()).fact;
-        let mut words = Message::parse(&fact).lines;
-        let is_empty = words.iter().all(|line| line == UNWORDED_FACT);
-        words.extend(problem.help().steps().iter().map(label_step));
-        let words = words.join("\n").replace("`..`", "");
-        let has_long_word = words.split(' ').any(|word| word.len() >= 48);
-        if is_empty
-            || has_long_word
-            || ["`djdns ", " --", "xn--", ".."].iter().any(|part| words.contains(part))
-        {
-            faults.push((fact, words));
+    for problem in sample_problems(NAME) {
+        let message = problem.message(&DisplayNames::default());
+        let mut words = MessageLayout::new(&message).in_sight;
+        words.extend(problem.actions().iter().map(label_step));
+
+        let words = words.join("\n");
+        let is_literal = LITERAL_CODES.iter().any(|code| problem.code().starts_with(code));
+        let has_long_id = !is_literal
+            && words.split(|letter: char| !letter.is_alphanumeric()).any(|word| word.len() >= 48);
+        let has_terminal_word = !is_literal && words.contains("xn--")
+            || ["`djdns ", " --", "küche.club. ", "küche.club.,", "küche.club.:"]
+                .iter()
+                .any(|part| words.contains(part));
+        if message.fact.is_empty() || has_long_id || has_terminal_word {
+            faults.push(words);
         }
     }
     assert!(faults.is_empty(), "{faults:#?}");
+}
+
+#[test]
+fn a_failure_has_only_safe_buttons() {
+    let failure = message!("it failed")
+        .step(step!(["djdns serve"]).action(RemedyStep::StartDaemon))
+        .step(Step::button(RemedyStep::ConfirmClock))
+        .step(Step::button(RemedyPlace::Network));
+    let labels = |can_act| {
+        let html = render_safe_buttons(&failure, can_act).into_string();
+        ["Start djdns", "The clock is right", "Show the network"].map(|label| html.contains(label))
+    };
+    assert_eq!(labels(true), [true, false, true]);
+    assert_eq!(labels(false), [false, false, true]);
 }

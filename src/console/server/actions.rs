@@ -152,7 +152,7 @@ pub(crate) mod tests {
     #[test]
     fn missing_and_invalid_fields_are_refused() {
         let check = |form: &str, says: &str| {
-            let refused = parsed(form).unwrap_err().message;
+            let refused = parsed(form).unwrap_err().message.to_text();
             assert!(refused.contains(says), "{form}: {refused}");
         };
         check("act=approve&page=ab", "`id` is empty");

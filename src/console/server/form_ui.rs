@@ -2,7 +2,10 @@
 
 use std::sync::{Arc, Mutex};
 
-use djdns_base::util::{advice::Advice, mutex::lock};
+use djdns_base::util::{
+    message::{Message, step},
+    mutex::lock,
+};
 use djdns_client::{ClientError, NoteKind, Passphrase, Result, Ui};
 
 use super::uploads::Upload;
@@ -13,7 +16,7 @@ use crate::ActionNotes;
 /// The passphrase is erased when the action's client is dropped.
 pub(crate) struct FormUi {
     pub passphrase: Option<Passphrase>,
-    pub notes: Arc<Mutex<Vec<(NoteKind, Advice)>>>,
+    pub notes: Arc<Mutex<Vec<(NoteKind, Message)>>>,
     /// The upload whose browser shows the progress.
     pub upload: Option<Arc<Upload>>,
 }
@@ -24,20 +27,15 @@ impl Ui for FormUi {
     }
 
     fn note(&self, message: &str) {
-        self.note_of_kind(NoteKind::Detail, message);
+        self.show(NoteKind::Detail, &message.into());
     }
 
-    fn note_of_kind(&self, kind: NoteKind, message: &str) {
-        lock(&self.notes).push((kind, message.to_owned().into()));
-    }
-
-    fn warning(&self, fact: &str, remedy: &str) {
-        lock(&self.notes)
-            .push((NoteKind::Warning, Advice::new(fact.to_owned(), remedy.to_owned())));
+    fn show(&self, kind: NoteKind, message: &Message) {
+        lock(&self.notes).push((kind, message.clone()));
     }
 
     fn suggest(&self, command: &str) {
-        self.note(&format!("`{command}`"));
+        self.show(NoteKind::Detail, &Message::default().step(step!(["{command}"])));
     }
 
     fn names_owners(&self) -> bool {
@@ -52,29 +50,29 @@ impl Ui for FormUi {
 }
 
 /// Sorts the client's notes for display. A warning gets its own box.
-pub(crate) fn group_notes(notes: &[(NoteKind, Advice)]) -> ActionNotes {
+pub(crate) fn group_notes(notes: &[(NoteKind, Message)]) -> ActionNotes {
     let mut sorted = ActionNotes::default();
     for (kind, note) in notes {
         let list =
             if *kind == NoteKind::Warning { &mut sorted.warnings } else { &mut sorted.remarks };
-        list.push(note.to_string());
+        list.push(note.clone());
     }
     sorted
 }
 
 /// Sorts the client's notes for a user who may never have seen a terminal. Only warnings and a summary stay in sight.
-pub(crate) fn group_notes_for_beginners(notes: &[(NoteKind, Advice)]) -> ActionNotes {
+pub(crate) fn group_notes_for_beginners(notes: &[(NoteKind, Message)]) -> ActionNotes {
     let mut folded = ActionNotes::default();
     for (kind, note) in notes {
         match kind {
-            NoteKind::Warning => folded.warnings.push(note.to_string()),
-            _ => folded.details.extend(note.to_string().lines().map(str::to_owned)),
+            NoteKind::Warning => folded.warnings.push(note.clone()),
+            _ => folded.details.push(note.clone()),
         }
     }
     let summary =
         NOTE_SUMMARIES.iter().filter(|(meant, _)| notes.iter().any(|(kind, _)| kind == meant));
     let summary: Vec<&str> = summary.map(|(_, sentence)| *sentence).collect();
-    folded.remarks.extend((!summary.is_empty()).then(|| summary.join(" ")));
+    folded.remarks.extend((!summary.is_empty()).then(|| Message::new(summary.join(" "))));
     folded
 }
 
@@ -101,13 +99,15 @@ mod tests {
 
     #[test]
     fn warnings_and_a_summary_stay_in_sight() {
+        let few = Message::new("few").cause("One is lost");
+        let dht = Message::new("the DHT").step("Turn it off");
         let notes = group_notes_for_beginners(&[
-            (NoteKind::Warning, Advice::new("few".to_owned(), "One is lost".to_owned())),
-            (NoteKind::PublicDht, "the DHT\nTurn it off".to_owned().into()),
+            (NoteKind::Warning, few.clone()),
+            (NoteKind::PublicDht, dht.clone()),
         ]);
-        assert_eq!(notes.warnings, ["few\nOne is lost"]);
-        assert_eq!(notes.details, ["the DHT", "Turn it off"]);
-        assert_eq!(notes.remarks, [NOTE_SUMMARIES[1].1]);
+        assert_eq!(notes.warnings, [few]);
+        assert_eq!(notes.details, [dht]);
+        assert_eq!(notes.remarks, [Message::new(NOTE_SUMMARIES[1].1)]);
     }
 
     #[test]
@@ -120,9 +120,10 @@ mod tests {
         };
         assert_eq!(ui.passphrase("ann").unwrap().as_str(), "secret");
         assert!(!ui.can_confirm() && !ui.confirm("Replace the page?").unwrap());
-        ui.warning("a warning", "Its remedy");
+        let warning = Message::new("a warning").step("Its remedy");
+        ui.show(NoteKind::Warning, &warning);
         let ActionNotes { warnings, remarks, .. } = group_notes(&lock(&notes));
-        assert_eq!((warnings, remarks), (vec!["a warning\nIts remedy".to_owned()], Vec::new()));
+        assert_eq!((warnings, remarks), (vec![warning], Vec::new()));
         let error = FormUi { passphrase: None, notes, upload: None }.passphrase("ann").unwrap_err();
         assert!(error.to_string().contains("`ann` has a passphrase"), "{error}");
     }

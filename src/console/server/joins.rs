@@ -9,7 +9,7 @@ use std::{
     thread,
 };
 
-use djdns_base::util::mutex::lock;
+use djdns_base::util::{message::Message, mutex::lock};
 use djdns_client::{
     Client, ClientError, ErrorKind, Id, JoinRequest, Result, dht_entry,
     founding::{newcomer::POLL_INTERVAL, reminders::JoinReminder},
@@ -33,7 +33,7 @@ enum JoinWorkerState {
     Running {
         invitation: Option<String>,
     },
-    Failed(String),
+    Failed(Message),
 }
 
 impl JoinWorkers {
@@ -65,7 +65,7 @@ impl JoinWorkers {
                         .spawn(move || joins.run_join_thread(&row, petition))
                     {
                         Ok(_) => JoinWorkerState::Running { invitation: line },
-                        Err(error) => JoinWorkerState::Failed(error.to_string()),
+                        Err(error) => JoinWorkerState::Failed(error.to_string().into()),
                     };
                     states.insert(petition, state);
                 }
@@ -107,9 +107,7 @@ impl JoinWorkers {
             ) {
                 match outcome {
                     Ok(()) => states.remove(&petition),
-                    Err(error) => {
-                        states.insert(petition, JoinWorkerState::Failed(error.to_string()))
-                    }
+                    Err(error) => states.insert(petition, JoinWorkerState::Failed(error.message())),
                 };
                 return;
             }

@@ -174,7 +174,7 @@ impl ConsoleSite {
             FormFields::from_urlencoded(request.uri().query().unwrap_or_default().as_bytes());
         let mut client = self.clients.create();
         Some(download(&mut client, &query).unwrap_or_else(|error| {
-            let report = ActionReport { result: error.to_string(), ..ActionReport::default() };
+            let report = ActionReport { result: error.message(), ..ActionReport::default() };
             response::build_page_response(Console::render_refused_action(
                 self.clients.features,
                 &report,
@@ -188,7 +188,7 @@ impl ConsoleSite {
             self.run_form_action(&FormFields::from_urlencoded(request.body()));
         let folder = lock(&self.gate).secret_path_prefix();
         // A refused form leads back to its view, which shows the input and the error. So does an action without a result.
-        let is_silent = report.succeeded && report.result.is_empty();
+        let is_silent = report.succeeded && report.result.fact.is_empty();
         let view =
             referring_view(request, &folder).filter(|_| stays || is_silent || !report.succeeded);
         let back = view.or(report.succeeded.then_some(back));
@@ -238,7 +238,7 @@ impl ConsoleSite {
             self.uploads.discard(fields.get("upload"));
         }
         let (result, refused) = match outcome {
-            Ok(result) => (result, None),
+            Ok(result) => (result.into(), None),
             Err(FormRefusal { field, row, message }) => {
                 let field = field.map(|field| row + field);
                 let refused =

@@ -1,11 +1,8 @@
 //! A submitted form: its fields, its equivalent command, and why it may be refused.
 
-use std::{
-    fmt::Display,
-    sync::{Arc, Mutex},
-};
+use std::sync::{Arc, Mutex};
 
-use djdns_base::util::advice::Advice;
+use djdns_base::util::message::{Message, ToMessage};
 use djdns_client::{
     Client, ClientError, Id, Name, NoteKind, Passphrase, ProposeOptions, SecretText, SignOptions,
     parse,
@@ -38,17 +35,17 @@ pub struct FormRefusal {
     pub field: Option<&'static str>,
     /// The prefix of the field's name, in a form that has several rows with the same fields.
     pub row: String,
-    pub message: String,
+    pub message: Message,
 }
 
 impl FormRefusal {
     /// An error of the whole form.
-    pub fn new(message: impl Display) -> FormRefusal {
-        FormRefusal { field: None, row: String::new(), message: message.to_string() }
+    pub fn new(message: impl ToMessage) -> FormRefusal {
+        FormRefusal { field: None, row: String::new(), message: message.to_message() }
     }
 
     /// An error that is shown at a field.
-    pub fn for_field(field: &'static str, message: impl Display) -> FormRefusal {
+    pub fn for_field(field: &'static str, message: impl ToMessage) -> FormRefusal {
         FormRefusal { field: Some(field), ..FormRefusal::new(message) }
     }
 
@@ -69,7 +66,7 @@ impl From<ClientError> for FormRefusal {
             ClientError::WrongPassphrase { .. } => {
                 FormRefusal::for_field("passphrase", "the passphrase is wrong")
             }
-            error => FormRefusal::new(error.to_string()),
+            error => FormRefusal::new(error.message()),
         }
     }
 }
@@ -79,7 +76,7 @@ pub trait FieldErrorExt<T> {
     fn at_field(self, field: &'static str) -> Result<T, FormRefusal>;
 }
 
-impl<T, E: Display> FieldErrorExt<T> for Result<T, E> {
+impl<T, E: ToMessage> FieldErrorExt<T> for Result<T, E> {
     fn at_field(self, field: &'static str) -> Result<T, FormRefusal> {
         self.map_err(|error| FormRefusal::for_field(field, error))
     }
@@ -107,7 +104,7 @@ pub struct FormSubmission<'f> {
     /// The folder that the field `upload` names.
     pub upload: Option<Arc<Upload>>,
     /// The client's remarks, which are shown with the result.
-    pub notes: Arc<Mutex<Vec<(NoteKind, Advice)>>>,
+    pub notes: Arc<Mutex<Vec<(NoteKind, Message)>>>,
     /// Whether only warnings and a summary of the notes stay in sight.
     pub folds_notes: bool,
 }

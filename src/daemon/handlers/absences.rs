@@ -20,7 +20,7 @@ use std::{
 use djdns_api::{
     absence::{LockRemedy, LockRisk, LockWarning},
     limits::{ABSENCE_LONG_AFTER, ABSENT_REMOVED_MAX},
-    problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy},
+    problem::{InternalProblem, Problem, ProblemKind},
 };
 use djdns_base::{
     key::{PublicKey, RawKey},
@@ -478,21 +478,11 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 /// The documented kind of problem, where that can express the warning.
 fn warning_to_problem(page: &Governance, warning: LockWarning) -> Problem {
     let page = page.page().name().clone();
-    let remedy: Option<Remedy> = match &warning.step {
-        LockRemedy::Remove(members) => match members[..] {
-            [key] => Some(Remedy::RemoveParticipant { page: page.clone(), key }),
-            _ => InternalRemedy::RemoveMembers { page: page.clone(), members: members.clone() }
-                .into(),
-        },
-        LockRemedy::Renew(without) => {
-            Some(Remedy::RenewPage { selector: page.to_string(), without: without.clone() })
-        }
-        LockRemedy::Contact | LockRemedy::Vote | LockRemedy::ReplaceMachines => None,
-    };
+    let remedy = warning.remedy(&page);
 
     let has_margin = matches!(warning.risk, LockRisk::StrandedSeats | LockRisk::Growing);
     if remedy.is_none() || has_margin || warning.lenders_needed > 0 {
-        return Problem::from(InternalProblem::Absences { page, warning }).with_remedy(remedy);
+        return InternalProblem::Absences { page, warning }.into();
     }
     let is_stuck = warning.risk == LockRisk::Locked;
     Problem::new(ProblemKind::ParticipantsAway { page, away: warning.absent, is_stuck })

@@ -8,7 +8,7 @@
 use djdns_api::{
     files::{OldMachineSetup, is_system_nameserver},
     grants::{GrantFilter, GrantHolder, GrantProblem, GrantedRight, SEARCHED_PAGE_SIZE_MAX},
-    problem::{InternalProblem, InternalRemedy, Problem, ProblemKind, Remedy, RestoreStep},
+    problem::{InternalProblem, Problem, ProblemKind, RestoreStep},
     seats::SeatProblem,
 };
 use djdns_base::key::PublicKey;
@@ -41,8 +41,8 @@ pub(super) fn old_node_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     survey.pages.iter().filter_map(|page| check_old_node_hosting(survey, &old, page)).collect()
 }
 
-fn step_to_problem(step: RestoreStep, remedy: Remedy) -> Problem {
-    Problem::new(ProblemKind::AfterRestore { step, is_last: false }).with_remedy(remedy)
+fn step_to_problem(step: RestoreStep) -> Problem {
+    Problem::new(ProblemKind::AfterRestore { step, is_last: false })
 }
 
 /// The secrets that the backup left out, and that were not made again.
@@ -63,21 +63,21 @@ pub(super) fn list_local_restore_steps(api: Api<'_>, old: &OldMachineSetup) -> V
     }
     for file in missing_secrets(api, old) {
         let file = file.name.to_owned();
-        steps.push(step_to_problem(RestoreStep::SecretMissing { file }, Remedy::RepairFromBackup));
+        steps.push(step_to_problem(RestoreStep::SecretMissing { file }));
     }
     steps.extend(
         api.features()
             .flat_map(|feature| feature.restore_steps(api))
-            .map(|(step, remedy)| step_to_problem(step, remedy)),
+            .map(|(step, remedy)| step_to_problem(step).with_remedy(remedy)),
     );
     if old.had_daemon && api.daemon.is_none() {
-        steps.push(step_to_problem(RestoreStep::NoDaemon, Remedy::StartAtLogin));
+        steps.push(step_to_problem(RestoreStep::NoDaemon));
     }
     if old.was_nameserver && !is_system_nameserver() {
-        steps.push(step_to_problem(RestoreStep::NoNameserver, Remedy::EnableNameserver));
+        steps.push(step_to_problem(RestoreStep::NoNameserver));
     }
     if old.had_https && !api.daemon.is_some_and(DaemonHandle::serves_https) {
-        steps.push(step_to_problem(RestoreStep::NoHttps, Remedy::EnableHttps));
+        steps.push(step_to_problem(RestoreStep::NoHttps));
     }
     steps
 }
@@ -90,7 +90,7 @@ pub(super) fn find_unconfirmed_access(node: &Node) -> Option<Problem> {
     }
 
     let problem = InternalProblem::Grants(GrantProblem::Unconfirmed(closed));
-    Some(Problem::from(problem).with_remedy(InternalRemedy::Reopen))
+    Some(Problem::from(problem))
 }
 
 /// The key of the backup's node, unless this node has it.
@@ -143,7 +143,7 @@ fn check_old_node_hosting(
 
     let page = page.page().name();
     let step = RestoreStep::OldNodeSigns { page: page.clone(), participants: count, new_node: own };
-    Some(step_to_problem(step, Remedy::Host { selector: page.to_string() }))
+    Some(step_to_problem(step))
 }
 
 /// The problem of a page in which a later machine has replaced an old node. Its loss may be the reason for the restore.

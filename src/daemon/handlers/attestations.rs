@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use djdns_api::{
     freshness::{FreshnessReason, PageFreshness},
-    problem::{InternalProblem, Problem, ProblemKind, Remedy, StaleReason},
+    problem::{InternalProblem, Problem, ProblemKind, StaleReason},
     report::{CandidateReport, Contradiction, FieldReport, VoiceReport},
 };
 use djdns_base::{key::PublicKey, time::Timestamp};
@@ -87,7 +87,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
             is_ahead: is_seal_dated_ahead(node, page),
             reason,
         };
-        Some(Problem::new(kind).with_remedy(Remedy::ShowAttestations { page: name.clone() }))
+        Some(Problem::new(kind))
     };
 
     let mut problems = Vec::new();

@@ -6,7 +6,7 @@
 use djdns_api::{
     error::seal::SealError,
     failure::Failure,
-    problem::{Problem, ProblemKind, Remedy},
+    problem::{Problem, ProblemKind},
     report::BeaconReport,
 };
 use djdns_base::time::Timestamp;
@@ -72,12 +72,11 @@ pub(crate) fn find_problems(node: &Node) -> Vec<Problem> {
             }
             let page = page.page().name().clone();
             let owner = owner.to_string();
-            let remedy = Remedy::PublishBeacon { page: page.clone(), owner: owner.clone() };
             let expires = Timestamp(beacon.expires());
             let is_expired = beacon.is_expired(now);
             let kind =
                 ProblemKind::BeaconExpiring { page, owner, expires, is_expired, is_misdated };
-            problems.push(Problem::new(kind).with_remedy(remedy));
+            problems.push(Problem::new(kind));
         }
     }
     problems

@@ -10,7 +10,7 @@ use djdns_api::{
     control::calls::carry_over as calls,
     failure::Failure,
     grants::GrantPage,
-    problem::{InternalProblem, InternalRemedy, Problem},
+    problem::{InternalProblem, Problem},
 };
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{Governance, machines::MachineList, presence::Presence};
@@ -174,14 +174,8 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
             return None;
         }
 
-        let is_movable = left.iter().any(PageBoundItem::is_movable);
         let left = Box::new(CarryOverLeftovers { pages, left });
-        let problem = Problem::from(InternalProblem::NotCarriedOver(left));
-        Some(if is_movable {
-            problem.with_remedy(InternalRemedy::CarryOver { old, new })
-        } else {
-            problem
-        })
+        Some(Problem::from(InternalProblem::NotCarriedOver(left)))
     };
 
     survey.pages.iter().filter_map(problem).collect()

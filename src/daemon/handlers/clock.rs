@@ -31,7 +31,7 @@ fn check_unconfirmed_clock(survey: &NodeSurvey<'_>) -> Option<Problem> {
     let hosted = survey.own.iter().filter(|page| page.is_named(&node.key()));
     let lag = hosted.map(|page| node.clock_lag(page)).max().filter(|lag| !lag.is_zero())?;
     let kind = ProblemKind::ClockUnconfirmed { now: node.timestamp(), jump: lag };
-    Some(Problem::new(kind).with_remedy(Remedy::ConfirmClock))
+    Some(Problem::new(kind))
 }
 
 /// The newest seal of a page is dated ahead, this node seals the page alone, and no peer has reported the same.

@@ -1,9 +1,6 @@
 //! Finds the pages in which this host's addresses differ from its settings (D6).
 
-use djdns_api::{
-    problem::{PeerProblem, Problem, Remedy},
-    text::display_domain_ascii,
-};
+use djdns_api::problem::{PeerProblem, Problem};
 use djdns_governance::{machines::MachineList, presence::Presence, statement::Statement};
 use djdns_node::Node;
 use djdns_peers::PeersService;
@@ -37,9 +34,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
 
         if is_current == Some(false) {
             let page = page.page().name().clone();
-            let remedy = Remedy::Host { selector: display_domain_ascii(&page) };
-            problems
-                .push(Problem::from(PeerProblem::HostAddressOutdated { page }).with_remedy(remedy));
+            problems.push(PeerProblem::HostAddressOutdated { page }.into());
         }
     }
     problems

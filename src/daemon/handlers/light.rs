@@ -224,7 +224,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         }
         if without_peer.contains(&copy.id()) {
             let kind = ProblemKind::LightCopyWithoutPeer { page: page() };
-            problems.push(Problem::new(kind).with_remedy(Remedy::ShowPeers));
+            problems.push(Problem::new(kind));
         }
     }
     problems

@@ -8,7 +8,7 @@ use djdns_api::{
         AccessGrant, GrantFilter, GrantList, GrantProblem, GrantedRight, LEFTOVER_GRANTS_DAYS,
         MemberGrants, RemovedMemberGrants, RevocationMethod, SEARCHED_PAGE_SIZE_MAX,
     },
-    problem::{InternalProblem, InternalRemedy, Problem},
+    problem::{InternalProblem, Problem},
 };
 use djdns_base::key::{PublicKey, RawKey};
 use djdns_governance::{
@@ -126,10 +126,7 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
                 is_members || grant.right.revocation_method() == RevocationMethod::OnThisMachine
             });
             if !left.grants.is_empty() {
-                let remedy =
-                    InternalRemedy::EndGrants { page: left.page.clone(), member: left.member };
-                let problem = InternalProblem::Grants(GrantProblem::Left(left));
-                problems.push(Problem::from(problem).with_remedy(remedy));
+                problems.push(InternalProblem::Grants(GrantProblem::Left(left)).into());
             }
         }
     }

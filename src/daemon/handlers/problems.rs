@@ -3,11 +3,10 @@
 //! No problem names a queried domain. Missing music files are found at the daemon's start. A damaged music file is noticed only when it
 //! is played, or by `djdns track verify`.
 
-use djdns_api::problem::{InternalProblem, Problem, ProblemKind, Remedy};
+use djdns_api::problem::{InternalProblem, Problem, ProblemKind};
 use djdns_base::util::sort::CompactSort;
 use djdns_governance::{Governance, agenda, agenda::AgendaItem};
 use djdns_node::{Node, petitions::inbox, recovery::forks};
-use djdns_page::name::Name;
 
 use super::{
     Api, after_restore, attestations, beacon, clock, light, names,
@@ -90,7 +89,7 @@ pub fn collect_sealing_problems(node: &Node) -> Vec<Problem> {
 }
 
 fn find_daemon_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
-    let none = || vec![Problem::new(ProblemKind::NoDaemon).with_remedy(Remedy::StartDaemon)];
+    let none = || vec![Problem::new(ProblemKind::NoDaemon)];
     survey.api.daemon.map_or_else(none, DaemonHandle::problems)
 }
 
@@ -132,8 +131,7 @@ fn find_anchor_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
     let peers = survey.api.peers();
     let mut problems = Vec::new();
     if survey.lacks_anchors() {
-        let remedy = Remedy::JoinPage { name: Name::root(), page: None };
-        problems.push(Problem::new(ProblemKind::NoRoot).with_remedy(remedy));
+        problems.push(Problem::new(ProblemKind::NoRoot));
     }
     for (name, page) in survey.missing_anchors() {
         if !node.is_damaged(&page) {
@@ -201,16 +199,12 @@ fn find_waiting_items(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         let selector = || node.name_selector(page.page());
         if let count @ 1.. = proposals_awaiting_votes(page).len() {
             let kind = ProblemKind::VotesAwaited { selector: selector(), count };
-            problems.push(
-                Problem::new(kind).with_remedy(Remedy::ShowProposals { selector: selector() }),
-            );
+            problems.push(Problem::new(kind));
         }
         // An unreadable inbox is reported when it is opened.
         if let Ok(count @ 1..) = inbox::waiting(node, page, node.now()) {
             let kind = ProblemKind::RequestsWaiting { selector: selector(), count };
-            problems.push(
-                Problem::new(kind).with_remedy(Remedy::ShowRequests { selector: selector() }),
-            );
+            problems.push(Problem::new(kind));
         }
     }
     problems

@@ -574,7 +574,7 @@ pub(super) mod tests {
                     &seats.list_unable_signers(page),
                     &djdns_base::util::people::DisplayNames::unnamed(),
                 )
-                .to_string()
+                .to_text()
             });
             let names = |said: String| {
                 (0..5).fold(said, |said, n| {
@@ -650,7 +650,7 @@ pub(super) mod tests {
             &obstacle,
             &djdns_base::util::people::DisplayNames::unnamed(),
         )
-        .to_string();
+        .to_text();
         assert!(
             said.contains("--old-node-lost` here") && !said.contains("another machine"),
             "{said}"
@@ -670,7 +670,7 @@ pub(super) mod tests {
                     &warning,
                     &djdns_base::util::people::DisplayNames::unnamed(),
                 )
-                .to_string()
+                .to_text()
             });
             assert_eq!(said.is_some(), expect.is_some(), "{said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())));

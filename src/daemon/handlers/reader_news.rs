@@ -2,7 +2,7 @@
 
 use djdns_api::{
     links::ParentPage,
-    problem::{InternalProblem, InternalRemedy, Problem},
+    problem::{InternalProblem, Problem},
     reader_news::{OutdatedLink, SuccessorNews, SuccessorSupport},
 };
 use djdns_base::key::PublicKey;
@@ -60,16 +60,10 @@ pub(super) fn find_problems(survey: &NodeSurvey<'_>) -> Vec<Problem> {
         }
     }
 
-    let news = list_successor_news(survey.api, &[]).into_iter().map(|news| {
-        let remedy = InternalRemedy::ShowSuccessors { selector: news.selector.clone() };
-        Problem::from(InternalProblem::ReaderNews(Box::new(news))).with_remedy(remedy)
-    });
-    let links =
-        replaced.iter().filter_map(|old| find_outdated_parent_link(node, old)).map(|link| {
-            let remedy = InternalRemedy::AskForLink { page: link.name.clone() };
-            Problem::from(InternalProblem::OutdatedLink(link)).with_remedy(remedy)
-        });
-    news.chain(links).collect()
+    let news = list_successor_news(survey.api, &[]);
+    let news = news.into_iter().map(|news| InternalProblem::ReaderNews(Box::new(news)));
+    let links = replaced.iter().filter_map(|old| find_outdated_parent_link(node, old));
+    news.chain(links.map(InternalProblem::OutdatedLink)).map(Problem::from).collect()
 }
 
 /// Only the hosts of the successor are told, because its readers cannot ask for the link.

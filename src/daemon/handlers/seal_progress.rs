@@ -106,10 +106,11 @@ mod tests {
         let report =
             SealStatus { progress, own: node(0), online: online.as_ref(), has_quorum_online }
                 .report(&page(9, &[]));
-        let said = djdns_api::text::quorum::describe_seal_progress(
+        let said = djdns_api::text::quorum::describe_pending_seal(
             &report,
             &djdns_base::util::people::DisplayNames::unnamed(),
-        );
+        )
+        .to_text();
         (0..9).fold(said, |said, n| said.replace(&key(n).public().to_string(), &n.to_string()))
     }
 

@@ -7,9 +7,7 @@
 
 use std::time::Duration;
 
-use djdns_api::problem::{
-    InternalProblem, PeerProblem, Problem, ProblemKind, Remedy, stop::PageStall,
-};
+use djdns_api::problem::{InternalProblem, PeerProblem, Problem, ProblemKind, stop::PageStall};
 use djdns_base::time::Timestamp;
 use djdns_governance::{Governance, limits::ROUND_NO_QUORUM_TIMEOUT};
 use djdns_node::Node;
@@ -51,8 +49,7 @@ pub(super) fn add_stalled_page_problems(survey: &NodeSurvey<'_>, problems: &mut 
 
         // A page that does not catch up cannot seal either.
         if let Some((_, stall)) = stalls.iter().find(|(stalled, _)| *stalled == id) {
-            problems
-                .push(stop_to_problem(describe_stall(page, *stall)).with_remedy(Remedy::ShowPeers));
+            problems.push(stop_to_problem(describe_stall(page, *stall)));
         } else if let Some(duration) = survey.node.seal_overdue_for(&id)
             && !awaits_witnesses
             && !is_stopped_as_copy

@@ -4,70 +4,72 @@ use std::fmt::{self, Display, Formatter};
 
 use djdns_base::{
     time,
-    util::advice::{Advice, advice, display_advice},
+    util::message::{Message, display_message, message, step},
 };
 use djdns_page::name::Name;
 
 use super::{SecondaryFault, SecondaryProblem, SecondaryReport, is_newer_serial};
-use crate::rcode::rcode_mnemonic;
+use crate::{format_host, rcode::rcode_mnemonic};
 
 // TSIG errors (RFC 8945 section 3).
 const BADSIG: u16 = 16;
 const BADKEY: u16 = 17;
 const BADTIME: u16 = 18;
 
-display_advice!(SecondaryProblem);
+display_message!(SecondaryProblem);
 
 impl SecondaryProblem {
     #[doc(hidden)]
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         use SecondaryFault::*;
         let start = self.since.map(|since| time::since(since.0, self.now.0));
         let since = start.as_ref().map_or_default(|start| format!(" since {start}"));
         let aside = start.map_or_default(|start| format!(" (since {start})"));
         let pages = |page: &Name, more: &usize| match more {
-            0 => page.to_string(),
-            more => format!("{page} and {more} more"),
+            0 => format_host(page),
+            more => format!("{} and {more} more", format_host(page)),
         };
         let predicate = match &self.fault {
             Refused { page, from, refusal } => {
-                return advice!("refused to transfer {page} to {from}: {refusal}{aside}");
+                return message!("refused to transfer {} to {from}: ", format_host(page)).because(refusal.message()).and(&aside);
             }
-            Foreign { sentence } => return Advice::quoting(sentence).and(&aside),
-            Silent => advice!(
-                "has not responded{since}. If it no longer exists, remove it from `notify` in [transfer]"
-            ),
-            Unsigned { rcode, error, key, algorithm } => advice!(
+            Foreign { sentence } => return message!("{sentence}{aside}"),
+            Silent => message!("has not responded{since}")
+                .step("If it no longer exists, remove it from `notify` in [transfer]")
+                .joined(". "),
+            Unsigned { rcode, error, key, algorithm } => message!(
                 "responds with {} and no valid signature{since}: {}",
                 rcode_mnemonic(*rcode),
                 tsig_error_advice(*error, key, algorithm)
             ),
-            RejectsAll { pages, rcode } => advice!(
-                "rejects NOTIFY for every page ({pages} so far, {}){since}. Add zones for them there, \
-                 or allow NOTIFY from this machine",
-                rcode_mnemonic(*rcode)
-            ),
-            Fails { page, more, rcode } => advice!(
-                "fails on NOTIFY for {} ({}){since}. See the secondary's log for the cause",
-                pages(page, more),
-                rcode_mnemonic(*rcode)
-            ),
+            RejectsAll { pages, rcode } => {
+                message!("rejects NOTIFY for every page ({pages} so far, {}){since}", rcode_mnemonic(*rcode))
+                    .step("Add zones for them there, or allow NOTIFY from this machine")
+                    .joined(". ")
+            }
+            Fails { page, more, rcode } => {
+                message!("fails on NOTIFY for {} ({}){since}", pages(page, more), rcode_mnemonic(*rcode))
+                    .step("See the secondary's log for the cause")
+                    .joined(". ")
+            }
             OtherSerial { page, more, serial: Some(serial), newest }
                 if is_newer_serial(*serial, *newest) =>
             {
-                advice!(
+                message!(
                     "ignores changes of {}{since}: its serial {serial} is higher than this machine's serial {newest}",
-                    pages(page, more);
-                    "Force a transfer there: `knotc zone-retransfer`, `nsd-control force_transfer` or `rndc retransfer`"
+                    pages(page, more)
                 )
+                .step(step!(
+                    "Force a transfer there: " ["knotc zone-retransfer"] ", " ["nsd-control force_transfer"] " or " ["rndc retransfer"]
+                ))
             }
-            OtherSerial { page, more, serial, newest } => advice!(
+            OtherSerial { page, more, serial, newest } => message!(
                 "is behind on {}{since}: it has {}, and this machine has serial {newest}",
-                pages(page, more), serial.map_or("no copy".to_owned(), |serial| format!("serial {serial}"));
-                "Check that it can reach this machine over TCP, and see the secondary's log"
-            ),
+                pages(page, more), serial.map_or("no copy".to_owned(), |serial| format!("serial {serial}"))
+            )
+            .step("Check that it can reach this machine over TCP, and see the secondary's log"),
         };
-        advice!("the secondary {} ", self.address).because(predicate)
+        message!("the secondary {} ", self.address).because(predicate)
     }
 }
 

@@ -185,15 +185,10 @@ pub(crate) fn collect_problems(api: Api<'_>) -> Vec<Problem> {
         if share.proxy.is_none() && !is_listening {
             let kind =
                 ProblemKind::ServiceNotListening { service: share.name.clone(), port: share.port };
-            return Some(Problem::new(kind).with_remedy(Remedy::Unshare { service: share.name }));
+            return Some(Problem::new(kind));
         }
         let fault = last_fault(api.node, &share)?;
-        let remedy =
-            fault.suggest_fixed_share(&share).map(|mended| Remedy::Share(Box::new(mended)));
-        Some(
-            Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault })
-                .with_remedy(remedy),
-        )
+        Some(Problem::new(ProblemKind::ServiceFails { share: Box::new(share), fault }))
     };
     let reports = shares.into_iter().map(|share| report_share(api.node, share));
     reports.filter(|report| report.is_named).filter_map(problem).collect()

@@ -8,7 +8,10 @@ use djdns_api::{
     proposal::vote_target_ids,
     report::Member,
     review::FinalChange,
-    text::proposal::choice_label,
+    text::{
+        problem::{json::ProblemJson, summarize_health},
+        proposal::choice_label,
+    },
 };
 use djdns_base::util::message::{message, step};
 use djdns_client::{
@@ -66,6 +69,14 @@ pub(crate) const TOOLS: &[Tool] = &[
             "Skip this many pages",
         )],
         run: list_pages,
+    },
+    Tool {
+        name: "list_problems",
+        description: "List what needs attention on this machine. Each problem has a code, a cause, and steps with their \
+            commands. Leave these steps to the user.",
+        effect: ToolEffect::Reads,
+        parameters: &[],
+        run: list_problems,
     },
     Tool {
         name: "read_page",
@@ -249,6 +260,17 @@ fn list_pages(call: &mut ToolCall) -> Result<Value> {
     let all = pages.iter().map(page_to_json).chain(copies.iter().map(light_copy_to_json));
     let shown = take_rows_within(all.skip(call.offset_argument()), MCP_RESULT_BYTES_MAX);
     Ok(json!({ "pages": shown, "total": pages.len() + copies.len() }))
+}
+
+fn list_problems(call: &mut ToolCall) -> Result<Value> {
+    let problems = call.client.user_status()?.0.node.problems;
+    let all = problems.iter().map(|problem| json!(ProblemJson::from(problem)));
+    Ok(json!({
+        "health": summarize_health(&problems),
+        "total": problems.len(),
+        // A message can have the names that other people have chosen.
+        "untrusted": { "problems": take_rows_within(all, MCP_RESULT_BYTES_MAX) },
+    }))
 }
 
 fn read_page(call: &mut ToolCall) -> Result<Value> {

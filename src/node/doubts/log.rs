@@ -86,16 +86,13 @@ impl Node {
         {
             return None;
         }
-        let remedy = match is_short {
-            Some(_) => Some(Remedy::CarryPage),
-            None => self.seals_alone(page).then(|| Remedy::ConfirmPage { page: name.clone() }),
-        };
         let height = page.page().height();
-        let page = name.clone();
-        Some(
-            Problem::new(ProblemKind::PageBehind { page, height, signed_height: is_short })
-                .with_remedy(remedy),
-        )
+        let kind = ProblemKind::PageBehind { page: name.clone(), height, signed_height: is_short };
+        let problem = Problem::new(kind);
+        if is_short.is_none() && self.seals_alone(page) {
+            return Some(problem.with_remedy(Remedy::ConfirmPage { page: name.clone() }));
+        }
+        Some(problem)
     }
 
     /// Notes that a peer fetches a page from this node.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use djdns_api::{
     failure::Failure,
-    problem::{Problem, ProblemKind, Remedy},
+    problem::{Problem, ProblemKind},
     report::history::Cause,
     trust::TrustFault,
 };
@@ -131,7 +131,7 @@ fn fork_problem(name: &Name, page: Id, forks: &Forks) -> Option<Problem> {
     let height = seal.height;
     let other_seal = seal.id();
     let kind = ProblemKind::PageForked { page, name, height, other_seal };
-    Some(Problem::new(kind).with_remedy(Remedy::ChooseSeal { page }))
+    Some(Problem::new(kind))
 }
 
 impl NodeState {
@@ -193,5 +193,5 @@ pub fn missing_chosen_seal_problem(page: &Governance, decisions: &[Decision]) ->
     let seal = missing.seal;
     let seal_height = missing.height;
     let kind = ProblemKind::ChosenSealMissing { page, height, seal, seal_height };
-    Some(Problem::new(kind).with_remedy(Remedy::CarryPage))
+    Some(Problem::new(kind))
 }

@@ -12,7 +12,7 @@ use std::{collections::HashSet, mem::take, sync::Arc};
 
 use djdns_api::{
     failure::Failure,
-    problem::{Problem, ProblemKind, Remedy, StorageProblem},
+    problem::{Problem, ProblemKind, StorageProblem},
     report::history::Cause,
 };
 use djdns_base::{
@@ -346,6 +346,6 @@ impl NodeState {
         let height = page.height();
         let page = page.name().clone();
         let kind = ProblemKind::PageInRepair { page, fault, height, lost_height };
-        Some(Problem::new(kind).with_remedy(Remedy::CarryPage))
+        Some(Problem::new(kind))
     }
 }

@@ -1,279 +1,145 @@
-//! The page of problems, from the comments of `ProblemKind` and from the functions that give a problem its severity and its area.
-//!
-//! The header of src/api/problem.rs says how to write such a comment.
+//! The page of problems, from the messages of samples.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_api::problem::code::build_code;
-
-use super::{
-    find_between,
-    markdown::{render_paragraph, render_table},
-    read_source, repository_path,
+use djdns_api::{
+    problem::{Problem, ProblemArea, Severity},
+    testing::sample_problems,
+    text::plain_text::join_lines,
 };
-use crate::cli::links::files;
+use djdns_base::util::{message::Message, people::DisplayNames};
+
+use super::markdown::{escape_text, render_paragraph, wrap_text};
 
 const INTRODUCTION: &str = "\
 # Problems
 
-This page lists every problem that `djdns status`, the console and `/health` can report. The message of a problem has more details than
-this list, such as the page, the cause and the exact command. [Status, logs and metrics](observing.md) says how to watch for problems.
+This page lists every problem that `djdns status`, the console and `/health` can report, with examples of its message. In the examples,
+a word in capitals stands for a path, a name or an error. [Status, logs and metrics](observing.md) says how to watch for problems.
 
-Each heading is the problem's `code` in `djdns status --json`, which stays the same in later versions. Messages change. The metric
-`djdns_problems` counts problems by two labels: the `severity`, and the `area`.
+Each heading is the problem's `code` in `djdns status --json`, which stays the same in later versions. Messages change. The JSON also has
+a message's `fact`, `cause` and `steps`. The metric `djdns_problems` counts problems by two labels: the `severity`, and the `area`.
+
+| severity | meaning |
+|---|---|
+| error | Some names do not resolve, or changes are refused. |
+| warning | Names resolve, but something needs attention. |
+| info | The node works, and has something to tell, such as news for members. |
 
 ";
 
-const ROOT_ENUM: &str = "ProblemKind";
+/// The codes that programs may match, but that this version never reports.
+const UNREPORTED_CODES: [&str; 2] = ["older-daemon", "foreign"];
 
-/// The variants that programs may match, but that this version never reports.
-const UNREPORTED_VARIANTS: [&str; 2] = ["OlderDaemon", "Foreign"];
+/// What an example cannot say: the meaning of a message that is another layer's error, and the remedy of a message without a step.
+#[rustfmt::skip]
+const NOTES: &[(&str, &str)] = &[
+    ("addresses-overridden", "Remove these addresses, or change the names in the page."),
+    ("claim", "This machine cannot change the page of a claimed name. `djdns name release` gives the name up."),
+    ("daemon-certificate-not-renewed", "Fix the error, and run `djdns config reload`."),
+    ("daemon-domain-held-back", "Connect to a peer of the page before the secondaries' copies expire."),
+    ("daemon-not-reloaded", "Correct the file, and run `djdns config reload`."),
+    ("https-label-refused", "A label can no longer have a root certificate, for example because ICANN has delegated it."),
+    ("key-unusable", "One of the user's key files cannot be used. The message names the file and the error."),
+    ("light-copy-stale", "Wait for a peer. At a fork, fetch the whole page with `djdns page follow PAGE --whole`."),
+    ("page-missing", "Keep djdns running until a peer supplies the page, or import a bundle with `djdns page carry FILE`."),
+    ("page-refetching", "Keep djdns running until a peer supplies the page."),
+    ("participants-away", "The message has the command that proposes to remove them, or that renews the page if too few are left."),
+    ("peers-discovery-failed", "A way to find nodes on the local network does not work. The message has the error."),
+    ("public-names-no-valid-answers", "Name another resolver in `upstreams`."),
+    ("rule-down", "Check the network or VPN of these resolvers, and their addresses in `[rules]`."),
+    ("seal-pending", "Wait until the machines that the message names are on."),
+    ("setting-broken-link", "Correct the link, or remove it."),
+    ("setting-file-misnamed", "Rename the file."),
+    ("setting-file-unreadable", "Let the user of djdns read the file."),
+    ("setting-file-untrusted", "Let only administrators change the file."),
+    ("setting-in-file", "The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error."),
+    ("setting-public-page-missing", "Correct the name, or join the page."),
+    ("setting-rule-unused", "Remove the rule from `[rules]`."),
+    ("storage-copies-damaged", "That file lists the light copies. Fix the error, and restart djdns."),
+    ("storage-follow-settings-damaged", "Check `djdns page list`, and repeat `djdns page follow` for a page that has lost its options."),
+    ("storage-join-request-not-sent", "Fix the cause, and run `djdns join` again."),
+    ("storage-logs", "A page's log or the index of pages had a fault."),
+    ("storage-mail-unreadable", "If it is still needed, have its sender send it again."),
+    ("storage-outbox-failed", "Fix the error, and check `djdns request status`."),
+    ("storage-petition-unreadable", "If the request is still needed, have its author send it again."),
+    ("update-secrets-unreadable", "The file of secrets for updates cannot be read, so all updates are refused."),
+    ("upstreams-dropped", "All of them send queries back to djdns. Name another resolver in `upstreams`."),
+];
 
-#[derive(Clone)]
-struct Variant {
-    enum_name: String,
-    name: String,
-    /// The first sentence of its comment.
-    meaning: String,
-    remedy: Option<String>,
-    /// The type in its parentheses, without its path and its `Box`.
-    wrapped_type: Option<String>,
+/// Messages count as one example if their facts begin with this many equal words (choice: what follows is mostly data).
+const OPENING_WORDS: usize = 8;
+
+/// The samples of one code.
+#[derive(Default)]
+struct Section {
+    severities: BTreeSet<Severity>,
+    /// By the opening of their facts.
+    examples: BTreeMap<String, Message>,
 }
 
-struct Problem {
-    code: String,
-    severity: String,
-    area: String,
-    meaning: String,
-    remedy: String,
+impl Section {
+    fn add(&mut self, problem: &Problem) {
+        self.severities.insert(problem.severity);
+
+        let message = problem.message(&DisplayNames::default());
+        // A fact that is only another layer's error shows nothing.
+        if !message.to_text().contains(' ') {
+            return;
+        }
+        let opening: Vec<&str> = message.fact.split(' ').take(OPENING_WORDS).collect();
+        let example = self.examples.entry(opening.join(" ")).or_default();
+        if message.to_text().len() > example.to_text().len() {
+            *example = message;
+        }
+    }
+
+    fn render(&self, code: &str) -> String {
+        let severities: Vec<&str> = self.severities.iter().rev().map(|it| it.as_str()).collect();
+        let note = NOTES.iter().find(|(of, _)| *of == code).map_or("", |(_, note)| note);
+        assert!(!note.is_empty() || !self.examples.is_empty(), "{code} needs a row in NOTES");
+
+        let lead = format!("Severity: {}. {note}", severities.join(" or "));
+        let mut text = format!("### `{code}`\n\n{}", render_paragraph(lead.trim_end()));
+        for example in self.examples.values() {
+            text += &wrap_text(&format!("- {}", escape_text(&join_lines(&example.to_text()))));
+        }
+        if self.examples.is_empty() { text } else { text + "\n" }
+    }
 }
 
-/// An arm of a `match` that returns a severity or an area.
-struct MatchArm {
-    /// With its guard.
-    pattern: String,
-    value: String,
-}
-
-struct Sources {
-    files: Vec<String>,
-    severity_arms: Vec<MatchArm>,
-    area_arms: Vec<MatchArm>,
+fn describe_area(area: ProblemArea) -> &'static str {
+    match area {
+        ProblemArea::Sealing => "Making changes final.",
+        ProblemArea::Freshness => "Keeping pages up to date.",
+        ProblemArea::Storage => "The data directory.",
+        ProblemArea::General => "Pages, keys, settings and features.",
+        ProblemArea::Upstreams => "Resolvers for names outside the pages.",
+        ProblemArea::Peers => "Connections to other nodes.",
+        ProblemArea::Daemon => "The daemon's listeners, certificates, secondaries and log.",
+        other => panic!("{other:?} needs a sentence"),
+    }
 }
 
 pub fn render_page() -> String {
-    let sources = Sources::read();
-    let problems = sources.list_problems(ROOT_ENUM, &[]);
+    let mut areas: BTreeMap<ProblemArea, BTreeMap<String, Section>> = BTreeMap::new();
+    for problem in sample_problems("ourclub.") {
+        let code = problem.code();
+        if !UNREPORTED_CODES.contains(&code.as_str()) {
+            areas.entry(problem.area()).or_default().entry(code).or_default().add(&problem);
+        }
+    }
+
+    let codes: Vec<&str> = areas.values().flat_map(BTreeMap::keys).map(String::as_str).collect();
+    assert_eq!(BTreeSet::from_iter(&codes).len(), codes.len(), "a code is in two areas");
+    for (code, _) in NOTES {
+        assert!(codes.contains(code), "no problem has the code {code}");
+    }
+
     let mut page = INTRODUCTION.to_owned();
-
-    let severities = sources.parse_enum("Severity").into_iter().rev();
-    let rows = severities.map(|severity| [severity.name.to_lowercase(), severity.meaning]);
-    page += &render_table(["severity", "meaning"], rows);
-
-    let mut listed = 0;
-    for area in sources.parse_enum("ProblemArea") {
-        let name = area.name.to_lowercase();
-        let mut of_area = Vec::from_iter(problems.iter().filter(|problem| problem.area == name));
-        of_area.sort_by_key(|problem| &problem.code);
-        listed += of_area.len();
-
-        page += &format!("## Area `{name}`\n\n{}\n\n", area.meaning);
-        page.extend(of_area.into_iter().map(render_problem));
+    for (area, sections) in &areas {
+        page += &format!("## Area `{}`\n\n{}\n\n", area.as_str(), describe_area(*area));
+        page.extend(sections.iter().map(|(code, section)| section.render(code)));
     }
-
-    assert_eq!(listed, problems.len(), "a problem has an unknown area");
-    let codes = BTreeSet::from_iter(problems.iter().map(|problem| &problem.code));
-    assert_eq!(
-        codes.len(),
-        problems.len(),
-        "two problems have one code, or TOPICS lacks a variant"
-    );
     page
-}
-
-fn render_problem(Problem { code, severity, meaning, remedy, .. }: &Problem) -> String {
-    let text = render_paragraph(&format!("{meaning} Severity: {severity}."));
-    format!(
-        "### `{code}`
-
-{text}{}",
-        render_paragraph(remedy)
-    )
-}
-
-impl Sources {
-    fn read() -> Sources {
-        let mut paths = files(&repository_path("src"));
-        paths.retain(|path| path.extension().is_some_and(|ending| ending == "rs"));
-        let problem_file = read_source(&repository_path("src/api/problem.rs"));
-
-        Sources {
-            files: paths.iter().map(|path| read_source(path)).collect(),
-            severity_arms: parse_arms(&problem_file, "fn severity(&self)", "Severity::"),
-            area_arms: parse_arms(&problem_file, "fn area(&self)", "ProblemArea::"),
-        }
-    }
-
-    fn list_problems(&self, enum_name: &str, parents: &[Variant]) -> Vec<Problem> {
-        let parent = parents.last();
-        let mut problems = Vec::new();
-
-        for variant in self.parse_enum(enum_name) {
-            if enum_name == ROOT_ENUM && UNREPORTED_VARIANTS.contains(&variant.name.as_str()) {
-                continue;
-            }
-
-            let Some(remedy) = variant.remedy.clone() else {
-                let wrapped = variant.wrapped_type.as_ref();
-                let wrapped = wrapped.unwrap_or_else(|| panic!("{} has no remedy", variant.name));
-                let wrapped = wrapped.replace("OtherProblem", "InternalProblem");
-                problems.extend(self.list_problems(&wrapped, &[parents, &[variant]].concat()));
-                continue;
-            };
-
-            problems.push(Problem {
-                code: build_code(
-                    parents.iter().chain([&variant]).map(|variant| variant.name.as_str()),
-                ),
-                severity: self.evaluate_match(&self.severity_arms, &variant, parent),
-                area: self.evaluate_match(&self.area_arms, &variant, parent),
-                meaning: variant.meaning,
-                remedy,
-            });
-        }
-
-        problems
-    }
-
-    fn find_enum_file(&self, name: &str) -> &str {
-        let declaration = format!("enum {name} {{\n");
-        let mut found = self.files.iter().filter(|file| file.contains(&declaration));
-        let file = found.next().unwrap_or_else(|| panic!("a variant with {name} has no remedy"));
-
-        assert!(found.next().is_none(), "two enums are called {name}");
-        file
-    }
-
-    fn parse_enum(&self, enum_name: &str) -> Vec<Variant> {
-        let declaration = format!("enum {enum_name} {{\n");
-        let body = find_between(self.find_enum_file(enum_name), &declaration, "\n}");
-        let mut variants = Vec::new();
-        let mut comment = Vec::new();
-
-        for line in body.expect("an enum ends").lines().filter_map(|line| line.strip_prefix("    "))
-        {
-            if let Some(text) = line.strip_prefix("///") {
-                comment.push(text.trim());
-            } else if line.starts_with(char::is_uppercase) {
-                variants.push(parse_variant(enum_name, line, &comment));
-                comment.clear();
-            }
-        }
-
-        variants
-    }
-
-    /// The value of the arm that a problem takes, or both values if that depends on its data.
-    fn evaluate_match(
-        &self,
-        arms: &[MatchArm],
-        variant: &Variant,
-        parent: Option<&Variant>,
-    ) -> String {
-        let Some((arm, later_arms)) = arms.split_first() else { panic!("no arm is the default") };
-        let otherwise = || self.evaluate_match(later_arms, variant, parent);
-        let guard = find_between(&arm.pattern, " if problem.", "()");
-
-        if arm.pattern == "_" {
-            return arm.value.clone();
-        }
-        if find_after_name(&arm.pattern, variant).is_some() {
-            return match guard {
-                Some(_) => format!("{} or {}", arm.value, otherwise()),
-                None => arm.value.clone(),
-            };
-        }
-
-        let takes_all =
-            match (parent.and_then(|parent| find_after_name(&arm.pattern, parent)), guard) {
-                (Some(rest), None) => rest.starts_with("(_)"),
-                (Some(rest), Some(method)) if rest.starts_with("(problem)") => {
-                    let file = self.find_enum_file(&variant.enum_name);
-                    let body = find_between(file, &format!("fn {method}("), "\n    }");
-                    let mut words =
-                        body.expect("a guard is beside its enum").split(is_outside_word);
-                    words.any(|word| word == variant.name)
-                }
-                _ => false,
-            };
-        if takes_all { arm.value.clone() } else { otherwise() }
-    }
-}
-
-fn is_outside_word(letter: char) -> bool {
-    !letter.is_alphanumeric() && letter != '_'
-}
-
-fn parse_variant(enum_name: &str, line: &str, comment: &[&str]) -> Variant {
-    let name = line.split(is_outside_word).next().unwrap_or_default();
-    let paragraphs =
-        Vec::from_iter(comment.split(|line| line.is_empty()).map(|lines| lines.join(" ")));
-    assert!(!paragraphs[0].is_empty(), "{enum_name}::{name} has no comment");
-
-    let sentence = paragraphs[0].split(". ").next().unwrap_or_default().trim_end_matches('.');
-    let remedy = paragraphs.iter().find_map(|paragraph| paragraph.strip_prefix("Remedy: "));
-    let fields = line[name.len()..].strip_prefix('(').unwrap_or_default();
-    let wrapped_type = fields.split(is_outside_word).rfind(|word| !word.is_empty());
-
-    Variant {
-        enum_name: enum_name.to_owned(),
-        name: name.to_owned(),
-        meaning: format!("{}.", strip_rule_citation(sentence)),
-        remedy: remedy.map(str::to_owned),
-        wrapped_type: wrapped_type.map(str::to_owned),
-    }
-}
-
-/// Removes rules of the protocol from the end of a sentence, where they stand in parentheses.
-fn strip_rule_citation(sentence: &str) -> &str {
-    match sentence.rsplit_once(" (") {
-        Some((text, rules)) if !rules.contains(char::is_lowercase) => text,
-        _ => sentence,
-    }
-}
-
-/// The arms of the `match` in a method. The arms of an inner `match` count as its own, and arms that return a field are left out.
-fn parse_arms(source: &str, method: &str, value_prefix: &str) -> Vec<MatchArm> {
-    let body = find_between(source, method, "\n    }").expect("the method exists");
-    let body = body.split_whitespace().collect::<Vec<_>>().join(" ");
-    let mut rest = body.as_str();
-    let mut arms = Vec::new();
-
-    while let Some((before, after)) = rest.split_once(value_prefix) {
-        let pattern = before.rsplit("=>").nth(1).expect("a value follows a pattern");
-        let pattern = pattern.trim_start_matches([' ', ',', '}']).trim_end();
-        let (value, later) = after.split_at(after.find(is_outside_word).unwrap_or(after.len()));
-        arms.push(MatchArm { pattern: pattern.to_owned(), value: value.to_lowercase() });
-        rest = later;
-    }
-
-    arms
-}
-
-/// The rest of a pattern after it has named a variant. Only the variants of [`ROOT_ENUM`] are written without their enum.
-fn find_after_name<'a>(pattern: &'a str, variant: &Variant) -> Option<&'a str> {
-    let is_root = variant.enum_name == ROOT_ENUM;
-    let name = match is_root {
-        true => variant.name.clone(),
-        false => format!("{}::{}", variant.enum_name, variant.name),
-    };
-
-    let candidates = pattern.match_indices(&name).filter_map(|(at, _)| {
-        let before = &pattern[..at];
-        let rest = &pattern[at + name.len()..];
-        let is_start = !is_root || before.is_empty() || before.ends_with(' ');
-        (is_start && rest.chars().next().is_none_or(is_outside_word)).then_some(rest)
-    });
-    // An arm may name a variant several times, of which only one takes all of its values.
-    candidates.max_by_key(|rest| rest.starts_with("(_)"))
 }

@@ -2,7 +2,7 @@
 
 pub mod visit;
 
-use djdns_base::util::advice::{Advice, advice};
+use djdns_base::util::message::{Message, message};
 use djdns_page::name::Name;
 
 use crate::{
@@ -98,20 +98,10 @@ impl ShareEnd {
         };
         format!("{} is no longer shared, because {cause}", quote_page_name(service))
     }
-
-    /// For a name that leads to this machine all the same. `command` shares the service again.
-    pub fn advice(self, service: &Name, command: &str) -> Advice {
-        advice!(
-            "{}", self.describe(service);
-            "The name leads to this machine, but no vote can open the service. To share it again: {command}\n\
-             To leave it closed, and propose to remove the name: `djdns unshare {}`", quote_page_name(service)
-        )
-    }
 }
 
-pub fn djdns_port_advice(port: u16) -> Advice {
-    advice!(
-        "port {port} belongs to djdns itself, and cannot be shared";
-        "Visitors would get the rights of this machine's users. Give the port of another program"
-    )
+pub fn djdns_port_advice(port: u16) -> Message {
+    message!("port {port} belongs to djdns itself, and cannot be shared"; "Visitors would get the rights of this machine's users")
+        .step("Give the port of another program")
+        .joined(". ")
 }

@@ -1,118 +1,153 @@
-//! The sentences about the daemon's listeners, certificate and secondaries.
+//! Describes the problems of the daemon's listeners, certificate and secondaries.
 
-use std::{
-    fmt::{self, Display, Formatter},
-    net::SocketAddr,
-};
+use std::net::SocketAddr;
 
 use djdns_base::util::{
-    advice::{Advice, advice, display_advice},
+    message::{Message, Step, display_message, message, step},
     plural::size,
 };
 use djdns_diagnostics::limits::PUBLIC_SUBPAGES_BYTES_MAX;
-use djdns_os::{platform::Platform, port_owner};
-
-use crate::{
-    problem::{BindFailure, BindReason, DaemonProblem},
-    text::shell_word::shell_quote,
+use djdns_os::{
+    platform::Platform,
+    port_owner::{self, Holder},
 };
 
-display_advice!(DaemonProblem);
+use super::description::{Description, warning};
+use crate::{
+    problem::{
+        BindFailure, BindReason, DaemonProblem, ProblemArea,
+        steps::{RemedyPlace, RemedyStep},
+    },
+    text::{display_domain, shell_word::shell_quote},
+};
+
+display_message!(DaemonProblem);
 
 impl DaemonProblem {
     #[doc(hidden)]
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
+        self.describe().message
+    }
+
+    pub(super) fn describe(&self) -> Description {
         use DaemonProblem::*;
-        match self {
-            NoHttp(failure) => advice!(
-                "HTTP and its metrics are off: {failure}";
-                "Choose another address with --http or `http = \"127.0.0.1:8063\"`, or `off`"
-            ),
+        let description = match self {
+            NoHttp(failure) => {
+                warning("daemon-no-http", message!("HTTP and its metrics are off: ").because(failure.message()))
+                    .step(step!("Choose another address with " {"--http"} " or `http = \"127.0.0.1:8063\"`, or `off`"))
+                    .button(RemedyStep::RestartDaemon)
+            }
             NoPeerSocket(failure @ BindFailure { address, .. }) => {
                 let port = address.port().checked_add(10).unwrap_or_else(|| address.port() - 10);
                 let other = SocketAddr::new(address.ip(), port);
-                advice!(
-                    "peers cannot reach this node at {address}: {failure}";
-                    "Stop that program, or choose another port with `--listen '{other}'` or `listen = [\"{other}\"]` \
-                     below [peers]. `off` runs this node without peers"
-                )
+                let fact = message!("peers cannot reach this node at {address}: ").because(failure.message());
+                warning("daemon-no-peer-socket", fact)
+                    .step(step!(
+                        "Stop that program, or choose another port with " ["--listen '{other}'"]
+                        " or `listen = [\"{other}\"]` below [peers]. `off` runs this node without peers"
+                    ))
+                    .button(RemedyStep::RestartDaemon)
             }
-            NoPeers { cause } => advice!(
-                "this node has no peers, so its pages are not updated: ";
-                "Fix this, then restart djdns"
-            ).quote(cause),
-            FirewallBlocks { rule, is_outbound: false } => advice!(
-                "Windows Firewall keeps other machines from reaching djdns, by its inbound rule \"{rule}\"";
-                "Windows adds such a rule when its question about djdns is cancelled\n\
-                 Allow djdns under Windows Security, \"Allow an app through firewall\", or change the rule in wf.msc"
-            ),
-            FirewallBlocks { rule, is_outbound: true } => advice!(
-                "Windows Firewall keeps djdns from reaching other machines, by its outbound rule \"{rule}\"";
-                "Delete the rule in wf.msc, or ask your administrator"
-            ),
-            NotReloaded { at, cause } => advice!(
-                "the configuration was not reloaded ({at}), so the previous configuration stays in force: "
-            ).because(cause.advice()),
-            CertificateNotRenewed { at, cause } => {
-                advice!("the certificate was not renewed ({at}): ").quote(cause)
+            NoPeers { cause } => warning(
+                "daemon-no-peers",
+                message!("this node has no peers, so its pages are not updated: {cause}"),
+            )
+            .step(step!("Fix this, then restart djdns").action(RemedyStep::RestartDaemon)),
+            FirewallBlocks { rule, is_outbound } => {
+                let message = if *is_outbound {
+                    message!("Windows Firewall keeps djdns from reaching other machines, by its outbound rule \"{rule}\"")
+                        .step("Delete the rule in wf.msc, or ask your administrator")
+                } else {
+                    message!(
+                        "Windows Firewall keeps other machines from reaching djdns, by its inbound rule \"{rule}\"";
+                        "Windows adds such a rule when its question about djdns is cancelled"
+                    )
+                    .step("Allow djdns under Windows Security, \"Allow an app through firewall\", or change the rule in wf.msc")
+                };
+                warning("daemon-firewall-blocks", message).needs_user()
             }
-            CertificateEarly { file, begins } => advice!(
-                "the certificate {file} is not valid before {begins}";
-                "Clients refuse it until then. Check this machine's clock"
-            ),
+            NotReloaded { at, cause } => warning(
+                "daemon-not-reloaded",
+                message!("the configuration was not reloaded ({at}), so the previous configuration stays in force: ")
+                    .because(cause.message()),
+            )
+            .button(RemedyStep::ReloadSettings),
+            CertificateNotRenewed { at, cause } => warning(
+                "daemon-certificate-not-renewed",
+                message!("the certificate was not renewed ({at}): {cause}"),
+            )
+            .button(RemedyStep::ReloadSettings),
+            CertificateEarly { file, begins } => warning(
+                "daemon-certificate-early",
+                message!("the certificate {file} is not valid before {begins}"; "Clients refuse it until then"),
+            )
+            .step("Check this machine's clock")
+            .joined(". "),
             CertificateExpiring { file, ends, is_expired } => {
                 let (verb, then) = if *is_expired { ("expired", "") } else { ("expires", " then") };
-                advice!(
-                    "the certificate {file} {verb} at {ends}, and clients refuse it{then}";
-                    "Renew it, then run `djdns config reload`"
-                )
+                let fact = message!("the certificate {file} {verb} at {ends}, and clients refuse it{then}");
+                warning("daemon-certificate-expiring", fact)
+                    .step(step!("Renew it, then run " ["djdns config reload"]).action(RemedyStep::ReloadSettings))
             }
-            Secondary(problem) => problem.advice(),
-            DomainAmbiguous { domain } => advice!(
-                "the public domain {domain} is not transferred: it is not clear which page of that name you mean";
-                "Choose the page: `djdns page join {} PAGE-ID`. `djdns page list` shows the ids", shell_quote(domain)
-            ),
-            DomainHeldBack { domain } => advice!(
-                "secondaries get no changes of the public domain {domain} while its page is missing or may be behind";
-                "They serve their last copy until it expires"
+            Secondary(problem) => warning("daemon-secondary", problem.message()),
+            DomainAmbiguous { domain } => warning(
+                "daemon-domain-ambiguous",
+                message!(
+                    "the public domain {} is not transferred: it is not clear which page of that name you mean",
+                    display_domain(domain)
+                ),
+            )
+            .step(step!("Choose the page: " ["djdns page join {} PAGE-ID", shell_quote(domain)]))
+            .step(step!(["djdns page list"] " shows the ids").action(RemedyPlace::Clubs))
+            .joined(". "),
+            DomainHeldBack { domain } => warning(
+                "daemon-domain-held-back",
+                message!(
+                    "secondaries get no changes of the public domain {} while its page is missing or may be behind", display_domain(domain);
+                    "They serve their last copy until it expires"
+                ),
             ),
             SubpageNotTransferred { subpage, more, is_too_large } => {
                 let more = if *more == 0 { String::new() } else { format!(" and {more} more") };
-                let limit = size(PUBLIC_SUBPAGES_BYTES_MAX as u64);
-                let remedy = if *is_too_large {
-                    &format!("The subpages of a public domain may have {limit} together. Unlink a large subpage")
+                let fact = message!(
+                    "secondaries get no changes of the subpage {}{more}, and keep its last names",
+                    display_domain(subpage)
+                );
+                let message = if *is_too_large {
+                    let limit = size(PUBLIC_SUBPAGES_BYTES_MAX as u64);
+                    fact.cause(format!("The subpages of a public domain may have {limit} together"))
+                        .step("Unlink a large subpage")
+                        .joined(". ")
                 } else {
-                    "This machine has no complete and current copy. It is fetched when a node that has it is online"
+                    fact.cause("This machine has no complete and current copy. It is fetched when a node that has it is online")
                 };
-                advice!("secondaries get no changes of the subpage {subpage}{more}, and keep its last names").then(remedy)
+                warning("daemon-subpage-not-transferred", message)
             }
-        }
+        };
+        description.area(ProblemArea::Daemon)
     }
 }
+
+display_message!(BindFailure);
 
 impl BindFailure {
     /// The command that shows the program on the port.
     fn port_owner_command(&self, platform: Platform) -> String {
         port_owner::command(platform, if self.is_udp { "udp" } else { "tcp" }, self.address.port())
     }
-}
 
-impl Display for BindFailure {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+    #[doc(hidden)]
+    pub fn message(&self) -> Message {
         let address = self.address;
         let udp = if self.is_udp { " (udp)" } else { "" };
         match &self.reason {
-            BindReason::Taken(Some(by)) => write!(f, "{address}{udp} is taken by {by}"),
-            BindReason::Taken(None) if self.is_udp => write!(
-                f,
-                "{address}{udp} is taken. `{}` shows by which program",
-                self.port_owner_command(Platform::CURRENT)
-            ),
-            BindReason::Taken(None) => write!(f, "{address} is taken"),
-            BindReason::NoAddress if self.is_udp => {
-                write!(f, "this machine has no address {address}")
-            }
-            _ => write!(f, "{address}: {}", self.cause),
+            BindReason::Taken(Some(by)) => message!("{address}{udp} is taken by {by}"),
+            BindReason::Taken(None) if self.is_udp => message!("{address}{udp} is taken")
+                .step(step!(["{}", self.port_owner_command(Platform::CURRENT)] " shows by which program"))
+                .joined(". "),
+            BindReason::Taken(None) => message!("{address} is taken"),
+            BindReason::NoAddress if self.is_udp => message!("this machine has no address {address}"),
+            _ => message!("{address}: {}", self.cause),
         }
     }
 }
@@ -143,18 +178,18 @@ pub(super) fn explain_port_fallback(
     platform: Platform,
     failure: &BindFailure,
     second: SocketAddr,
-) -> Advice {
+) -> Message {
     let why = match failure.reason {
         // The cause repeats the advice below.
         BindReason::NotAllowed => format!("no permission to listen on {}", failure.address),
         _ => failure.cause.clone(),
     };
-    let fact = advice!("{why}, so DNS is answered on {second} instead. What you can do:");
+    let fact = message!("{why}, so DNS is answered on {second} instead. What you can do:");
     let ways = match platform {
         Platform::Linux => port_conflict_remedies(failure, second),
         _ => non_linux_port_remedies(platform, failure, second),
     };
-    ways.iter().fold(fact, |advice, way| advice.then(&format!("  - {way}")))
+    ways.into_iter().fold(fact, |message, way| message.step(way).joined("\n  - "))
 }
 
 /// The remedies on macOS and Windows.
@@ -162,92 +197,84 @@ fn non_linux_port_remedies(
     platform: Platform,
     failure: &BindFailure,
     second: SocketAddr,
-) -> Vec<String> {
+) -> Vec<Step> {
     let free = match &failure.reason {
         BindReason::Taken(Some(holder)) if holder.name.starts_with("djdns") => {
-            Some("free the port: another djdns is running, see `djdns status`".to_owned())
+            Some(step!("free the port: another djdns is running, see "["djdns status"]))
         }
-        BindReason::Taken(Some(holder)) if holder.name == "svchost.exe" => Some(format!(
-            "free the port: `tasklist /svc /fi \"pid eq {}\"` names the service. Internet Connection Sharing uses \
-             port 53 for the mobile hotspot and for Hyper-V",
-            holder.pid
+        BindReason::Taken(Some(holder)) if holder.name == "svchost.exe" => Some(step!(
+            "free the port: " ["tasklist /svc /fi \"pid eq {}\"", holder.pid]
+            " names the service. Internet Connection Sharing uses port 53 for the mobile hotspot and for Hyper-V"
         )),
-        BindReason::Taken(Some(holder)) => Some(format!("stop {}", holder.name)),
-        BindReason::Taken(None) => Some(format!(
-            "find that program: `{}`. Then stop it",
-            failure.port_owner_command(platform)
-        )),
+        BindReason::Taken(Some(holder)) => Some(format!("stop {}", holder.name).into()),
+        BindReason::Taken(None) => Some(
+            step!("find that program: " ["{}", failure.port_owner_command(platform)] ". Then stop it"),
+        ),
         _ => None,
     };
     let other = match platform {
-        Platform::Windows => format!(
-            "answer on another address, where port 53 may be free: `--dns 127.0.0.2:53`. Windows itself sends queries \
-             only to port 53, so it cannot use {second}"
+        Platform::Windows => step!(
+            "answer on another address, where port 53 may be free: " ["--dns 127.0.0.2:53"]
+            ". Windows itself sends queries only to port 53, so it cannot use {second}"
         ),
-        _ => format!(
-            "keep {second}: `djdns system enable` installs a service that this machine uses on any port"
-        ),
+        _ => {
+            step!("keep {second}: " ["djdns system enable"] " installs a service that this machine uses on any port")
+        }
     };
     free.into_iter().chain([other]).collect()
 }
 
 /// How a user asks for a port 53 that another server had.
-pub(crate) const TAKE_PORT_53_HINT: &str = "run `djdns config set dns 127.0.0.1:53` and `djdns serve --restart`, for the Debian package with sudo";
-
-fn port_conflict_remedies(failure: &BindFailure, second: SocketAddr) -> Vec<String> {
-    let mut ways = vec![format!(
-        "keep {second}. `djdns system enable` makes this machine's programs use djdns"
-    )];
-    let BindReason::Taken(holder) = &failure.reason else { return ways };
-
-    ways.push(match holder {
-        Some(holder) if holder.name.starts_with("djdns") => {
-            "free the port: another djdns is running, see `djdns system status`".to_owned()
-        }
-        Some(holder) => {
-            match KNOWN_PORT_53_PROGRAMS.iter().find(|(name, _)| *name == holder.name) {
-                Some((_, how)) => format!("free the port: {how}"),
-                None => format!("stop {}. `ps -fp {}` shows its command", holder.name, holder.pid),
-            }
-        }
-        None => format!(
-            "find that program, as root: `{}`. Then stop it",
-            failure.port_owner_command(Platform::Linux)
-        ),
-    });
-    ways.push(format!("once the port is free for good, take it: {TAKE_PORT_53_HINT}"));
-    ways.push(
-        "answer on another address of this machine, where port 53 may be free: `--dns \
-         127.0.0.2:53`"
-            .to_owned(),
-    );
-    ways
+pub(crate) fn take_port_53(lead: &str) -> Step {
+    step!(
+        "{lead}run " ["djdns config set dns 127.0.0.1:53"] " and " ["djdns serve --restart"] ", for the Debian package with sudo"
+    )
 }
 
-/// Programs that often use port 53, by their process names, and how to free the port from each.
-const KNOWN_PORT_53_PROGRAMS: [(&str, &str); 7] = [
-    (
-        "systemd-resolve",
-        "`DNSStubListenerExtra=` in /etc/systemd/resolved.conf names this address. Remove it and \
-         run `sudo systemctl restart systemd-resolved`, which keeps 127.0.0.53",
-    ),
-    (
-        "dnsmasq",
-        "`sudo systemctl disable --now dnsmasq`. If libvirt, NetworkManager or lxd started it, \
-         set `bind-interfaces` and `listen-address=` in its configuration, so that it leaves \
-         localhost free",
-    ),
-    ("unbound", "`sudo systemctl disable --now unbound`"),
-    ("named", "`sudo systemctl disable --now named`"),
-    ("pdns_recursor", "`sudo systemctl disable --now pdns-recursor`"),
-    ("kresd", "`sudo systemctl disable --now 'kresd@*'`"),
-    ("coredns", "`sudo systemctl disable --now coredns`"),
-];
+fn port_conflict_remedies(failure: &BindFailure, second: SocketAddr) -> Vec<Step> {
+    let keep =
+        step!("keep {second}. " ["djdns system enable"] " makes this machine's programs use djdns");
+    let BindReason::Taken(holder) = &failure.reason else { return vec![keep] };
+
+    let free = match holder {
+        Some(holder) => free_port_53(holder),
+        None => {
+            step!("find that program, as root: " ["{}", failure.port_owner_command(Platform::Linux)] ". Then stop it")
+        }
+    };
+    vec![
+        keep,
+        free,
+        take_port_53("once the port is free for good, take it: "),
+        step!(
+            "answer on another address of this machine, where port 53 may be free: "["--dns 127.0.0.2:53"]
+        ),
+    ]
+}
+
+/// How to free the port from the programs that often have it, or from any other.
+fn free_port_53(holder: &Holder) -> Step {
+    let disable = |unit: &str| step!(["sudo systemctl disable --now {unit}"]);
+    let how = match holder.name.as_str() {
+        name if name.starts_with("djdns") => step!("another djdns is running, see " ["djdns system status"]),
+        "systemd-resolve" => step!(
+            "`DNSStubListenerExtra=` in /etc/systemd/resolved.conf names this address. Remove it and run "
+            ["sudo systemctl restart systemd-resolved"] ", which keeps 127.0.0.53"
+        ),
+        "dnsmasq" => disable("dnsmasq").and(
+            ". If libvirt, NetworkManager or lxd started it, set `bind-interfaces` and `listen-address=` in its \
+             configuration, so that it leaves localhost free",
+        ),
+        name @ ("unbound" | "named" | "coredns") => disable(name),
+        "pdns_recursor" => disable("pdns-recursor"),
+        "kresd" => disable("'kresd@*'"),
+        name => return step!("stop {name}. " ["ps -fp {}", holder.pid] " shows its command"),
+    };
+    step!("free the port: ").and(how)
+}
 
 #[cfg(test)]
 mod tests {
-    use djdns_os::port_owner::Holder;
-
     use super::*;
 
     #[test]
@@ -281,7 +308,7 @@ mod tests {
         };
         let not_allowed = failure(BindReason::NotAllowed, String::new());
         let check = |error: &BindFailure, expect: &[&str]| {
-            let text = explain_port_fallback(Platform::Linux, error, second).to_string();
+            let text = explain_port_fallback(Platform::Linux, error, second).to_text();
             assert!(text.contains("DNS is answered on 127.0.0.1:5300 instead"), "{text}");
             for words in expect {
                 assert!(text.contains(words), "{words}: {text}");
@@ -295,7 +322,7 @@ mod tests {
         let errors = [taken(None), taken(Some(("svchost.exe", 7))), not_allowed.clone()];
         for error in &errors {
             let [macos, windows] = [Platform::MacOs, Platform::Windows]
-                .map(|on| explain_port_fallback(on, error, second).to_string());
+                .map(|on| explain_port_fallback(on, error, second).to_text());
             assert!(!windows.contains("sudo") && windows.contains("127.0.0.2:53"), "{windows}");
             assert!(macos.contains("`djdns system enable`"), "{macos}");
             assert!(!macos.contains("systemd") && !macos.contains("127.0.0.2"), "{macos}");

@@ -4,15 +4,20 @@ use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{
-        advice::{Advice, advice},
+        message::{Message, Step, message, step},
         people::DisplayNames,
         plural::{join_displayed, singular_or_plural},
     },
 };
 use djdns_page::name::Name;
 
+use super::description::{Description, warning};
 use crate::{
-    problem::stop::PageStall,
+    problem::{
+        ProblemArea, Remedy,
+        steps::{RemedyPlace, RemedyStep},
+        stop::PageStall,
+    },
     text::{
         capitalize, display_domain, quorum,
         shell_word::{quote_page_name, shell_quote},
@@ -23,66 +28,105 @@ use crate::{
 const LISTED_MEMBERS_MAX: usize = 6;
 
 impl PageStall {
-    pub fn advice(&self, people: &DisplayNames) -> Advice {
-        match self {
-            PageStall::NotCatchingUp { page, peer, duration } => advice!(
-                "{} does not catch up: nothing has arrived for {}", display_domain(page), lasted(duration.as_secs());
-                "The machine of {} has newer changes. A VPN or a router that drops large packets can cause this\n\
-                 Try another network. `djdns peers` shows the connections, and `djdns -v serve` logs each failed request",
-                people.person(peer)
-            ),
-            PageStall::ChangesClaimed { page, node, duration } => advice!(
-                "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}", display_domain(page), lasted(duration.as_secs());
-                "The peer {} signs no seals, so the claim may be false. If it is true, a VPN or a router may drop large packets\n\
-                 Try another network, or be online together with a member's machine. `djdns peers` shows the connections",
-                node.stub()
-            ),
-            PageStall::SealOverdue { page, selector, duration, progress } => advice!(
-                "the next seal of {} is overdue: enough machines have been online for {}", display_domain(page), lasted(duration.as_secs());
-                "{}A machine that replaces a lost one with many seats may wait for members who are away, and its status names them\n\
-                 Have each member update djdns and run `djdns status`. `djdns -v serve` logs whom the seal waits for\n\
-                 If nothing else helps, the members can move to a new page: {}",
-                progress.as_ref().map_or_default(|seal_progress| capitalize(&quorum::describe_seal_progress(seal_progress, people)) + "\n"),
-                match selector {
-                    Some(selector) => format!("`djdns page renew {}`", shell_quote(selector)),
-                    None => "`djdns inbox` shows the successor that members have proposed".to_owned(),
-                }
-            ),
+    pub(super) fn describe(&self, people: &DisplayNames) -> Description {
+        let description = match self {
+            PageStall::NotCatchingUp { page, peer, duration } => warning(
+                "stop-not-catching-up",
+                message!(
+                    "{} does not catch up: nothing has arrived for {}", display_domain(page), lasted(duration.as_secs());
+                    "The machine of {} has newer changes. A VPN or a router that drops large packets can cause this", people.person(peer)
+                ),
+            )
+            .step("Try another network")
+            .advise("", Remedy::ShowPeers)
+            .joined(". ")
+            .and(" shows the connections")
+            .step(step!(["djdns -v serve"] " logs each failed request"))
+            .joined(", and ")
+            .area(ProblemArea::Freshness)
+            .headline(14, "a page does not catch up with its other machines, see below"),
+            PageStall::ChangesClaimed { page, node, duration } => warning(
+                "stop-changes-claimed",
+                message!(
+                    "{} may be out of date: a peer claims newer changes, but nothing has arrived for {}",
+                    display_domain(page), lasted(duration.as_secs());
+                    "The peer {} signs no seals, so the claim may be false. If it is true, a VPN or a router may drop large packets",
+                    node.stub()
+                ),
+            )
+            .step("Try another network, or be online together with a member's machine")
+            .advise("", Remedy::ShowPeers)
+            .joined(". ")
+            .and(" shows the connections")
+            .area(ProblemArea::Freshness)
+            .headline(14, "a page may be out of date, see below"),
+            PageStall::SealOverdue { page, selector, duration, progress } => {
+                let mut state = progress.as_ref().map_or_default(|progress| quorum::describe_pending_seal(progress, people));
+                state.fact = capitalize(&state.fact);
+                let fact = message!(
+                    "the next seal of {} is overdue: enough machines have been online for {}",
+                    display_domain(page), lasted(duration.as_secs())
+                );
+                warning("stop-seal-overdue", fact.then(state))
+                    .cause("A machine that replaces a lost one with many seats may wait for members who are away, and its status names them")
+                    .step(step!("Have each member update djdns and run " ["djdns status"]))
+                    .step(step!(["djdns -v serve"] " logs whom the seal waits for"))
+                    .joined(". ")
+                    .step(move_to_new_page(selector.as_deref()))
+                    .area(ProblemArea::Sealing)
+                    .headline(14, "changes to a page do not become final, see below")
+            }
             PageStall::AwaitsWitnesses { page, members } => {
-                describe_awaited_witnesses(page, members, people)
+                warning("stop-awaits-witnesses", describe_awaited_witnesses(page, members, people))
+                    .area(ProblemArea::Sealing)
+                    .headline(14, "this machine waits for other machines before it signs, see below")
             }
-            PageStall::TooManyBallots { page, operation } => advice!(
-                "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), display_domain(page);
-                "One seal cannot hold all the votes that it needs. Other changes still become final\n\
-                 Have members vote again without long reasons, or lend their votes to delegates before the change is proposed again"
-            ),
-        }
-    }
-
-    pub(super) fn headline(&self) -> &'static str {
-        match self {
-            PageStall::NotCatchingUp { .. } => "a page does not catch up with its other machines",
-            PageStall::ChangesClaimed { .. } => "a page may be out of date",
-            PageStall::SealOverdue { .. } => "changes to a page do not become final",
-            PageStall::AwaitsWitnesses { .. } => {
-                "this machine waits for other machines before it signs"
-            }
-            PageStall::TooManyBallots { .. } => "a change has too many votes to become final",
-        }
+            PageStall::TooManyBallots { page, operation } => warning(
+                "stop-too-many-ballots",
+                message!(
+                    "the proposal {} on {} has passed, but has too many votes to become final", operation.short(), display_domain(page);
+                    "One seal cannot hold all the votes that it needs. Other changes still become final"
+                ),
+            )
+            .step("Have members vote again without long reasons, or lend their votes to delegates before the change is proposed again")
+            .button(RemedyPlace::Proposals(page.to_string()))
+            .area(ProblemArea::Sealing)
+            .headline(14, "a change has too many votes to become final, see below"),
+        };
+        description.needs_user()
     }
 }
 
-fn describe_awaited_witnesses(page: &Name, members: &[PublicKey], people: &DisplayNames) -> Advice {
+/// Without a selector, members have proposed a successor already.
+fn move_to_new_page(selector: Option<&str>) -> Step {
+    step!("If nothing else helps, the members can move to a new page: ").and(match selector {
+        Some(selector) => step!(["djdns page renew {}", shell_quote(selector)])
+            .action(RemedyPlace::Renewal(selector.to_owned())),
+        None => {
+            Remedy::ShowInbox.to_step("").and(" shows the successor that members have proposed")
+        }
+    })
+}
+
+fn describe_awaited_witnesses(
+    page: &Name,
+    members: &[PublicKey],
+    people: &DisplayNames,
+) -> Message {
     let cause = "This machine replaces a lost one with so many seats that signing again could fork the page";
-    let risk = format!(
-        "run `djdns page confirm {} --accept-fork-risk`. The page forks if the lost machine has signed a seal that is missing here",
-        quote_page_name(page)
-    );
+    let show_members = Step::button(RemedyPlace::People(page.to_string()));
+    let accept_risk = |condition: &str| {
+        step!(
+            "{condition}, run " ["djdns page confirm {} --accept-fork-risk", quote_page_name(page)]
+            ". The page forks if the lost machine has signed a seal that is missing here"
+        )
+        .action(RemedyStep::AcceptForkRisk { page: page.to_string() })
+    };
     if members.is_empty() {
-        return advice!(
-            "this machine does not sign the next seal of {}: the lost machine may have signed another", display_domain(page);
-            "{cause}\nIf that lasts although all other machines are connected, {risk}"
-        );
+        return message!("this machine does not sign the next seal of {}: the lost machine may have signed another", display_domain(page))
+            .cause(cause)
+            .step(show_members)
+            .step(accept_risk("If that lasts although all other machines are connected"));
     }
 
     let mut names = join_displayed(
@@ -92,10 +136,10 @@ fn describe_awaited_witnesses(page: &Name, members: &[PublicKey], people: &Displ
     if members.len() > LISTED_MEMBERS_MAX {
         names += &format!(" and {} more", members.len() - LISTED_MEMBERS_MAX);
     }
-    advice!(
-        "{} makes no changes final until this machine has met {} of {names}", display_domain(page), singular_or_plural(members.len(), "the machine", "more machines");
-        "{cause}\n\
-         Connect to them, together or one by one, to learn what it has signed. A mailbox or a file is not enough\n\
-         If that is impossible, {risk}"
-    )
+    let machines = singular_or_plural(members.len(), "the machine", "more machines");
+    message!("{} makes no changes final until this machine has met {machines} of {names}", display_domain(page))
+        .cause(cause)
+        .step("Connect to them, together or one by one, to learn what it has signed. A mailbox or a file is not enough")
+        .step(show_members)
+        .step(accept_risk("If that is impossible"))
 }

@@ -1,6 +1,7 @@
 //! The action that lends a vote, split by percentages, and with it the seat.
 
 use djdns_api::text::{display_domain, seats};
+use djdns_base::util::message::Message;
 use djdns_base::{key::PublicKey, time, util::plural::format_percent};
 use djdns_client::{
     Client, DelegateOptions, local_time, parse, participant,
@@ -165,8 +166,8 @@ fn check_seat_loan(
     if preview.target.is_ok() {
         return Ok(());
     }
-    let advice = seats::describe_loan_preview(&preview, KeyNames::load(client).people());
-    Err(FormRefusal::for_field("seat", format!("nothing was changed: {advice}")))
+    let obstacle = seats::describe_loan_preview(&preview, KeyNames::load(client).people());
+    Err(FormRefusal::for_field("seat", Message::new("nothing was changed: ").because(obstacle)))
 }
 
 #[cfg(test)]

@@ -3,7 +3,6 @@
 use djdns_api::text::{
     display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine,
 };
-use djdns_base::util::advice::Advice;
 use djdns_beacon::Invitation;
 use djdns_client::{
     Id, PublicKey, Risk, SecretText,
@@ -132,7 +131,7 @@ fn recover_key_from_code(form: &mut FormSubmission<'_>) -> FormParseResult {
         if joined.trusted.is_here()
             && let Err(error) = client.restore_member(page, member, &[])
         {
-            client.warn_with_remedy(Advice::quoting(error));
+            client.warn(error.message());
         }
         Ok("Your key is on this machine again.".to_owned())
     })

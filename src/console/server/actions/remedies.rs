@@ -1,14 +1,14 @@
-//! The action that takes a step against a problem, with the calls that the remedy's command makes.
+//! The action that takes a step of a message, with the calls that the remedy's command makes.
 
 use std::net::IpAddr;
 
 use djdns_api::{
     limits::PORTAL_DURATION_DEFAULT,
-    problem::steps::RemedyStep,
+    problem::{Problem, steps::RemedyStep},
     public_names::PortalChange,
     text::{display_domain, display_page_name},
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::StepAction};
 use djdns_client::{
     Change, ClaimOptions, Client, FollowOptions, NewRecord, RecordType, RequestOptions, Risk,
     participant, seats::LeavingMember,
@@ -29,12 +29,19 @@ pub(super) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         return Ok(None);
     }
 
-    let id = Id::from_hex(&form.required_field("step")?);
     form.back = String::new();
     form.stays_in_view = true;
+    if let Some(action) = form.optional_field("safe-step") {
+        let step = RemedyStep::decode(&StepAction(action)).filter(RemedyStep::is_always_safe);
+        let step =
+            step.ok_or_else(|| FormRefusal::new("this step has no action. Reload the page"))?;
+        return accept_with_action(move |client, form| take_step(client, form, &step));
+    }
+
+    let id = Id::from_hex(&form.required_field("step")?);
     accept_with_action(move |client, form| {
         let problems = client.user_status()?.0.node.problems;
-        let mut steps = problems.iter().flat_map(|problem| problem.help().steps().to_vec());
+        let mut steps = problems.iter().flat_map(Problem::actions);
         let step = steps.find(|step| Some(step_id(step)) == id);
         let step = step.ok_or_else(|| {
             FormRefusal::new("nothing was changed, because this problem is gone or has changed")

@@ -6,7 +6,7 @@ use djdns_api::{
     links::ParentPage,
     text::{capitalize, display_domain, display_page_name, links::format_parent_name},
 };
-use djdns_base::util::{advice::Advice, plural::format_count};
+use djdns_base::util::{message::Message, plural::format_count};
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_client::{
     AdmitOptions, Applicant, Client, ClientError, FoundOptions, FoundingState, HostOptions, Id,
@@ -253,7 +253,7 @@ pub(crate) fn start_daemon(client: &mut Client) -> Result<(), FormRefusal> {
     client.start_daemon(&autostart::executable_path()?)?;
     // The club works without notices.
     if let Err(refusal) = autostart::enable_start_at_login(client) {
-        client.warn_with_remedy(Advice::quoting(refusal.message));
+        client.warn(refusal.message);
     }
     Ok(())
 }
@@ -391,7 +391,8 @@ fn found_page(form: &mut FormSubmission<'_>) -> FormParseResult {
                     result += &format!("\nYou asked {} for the link.", format_parent_name(&name));
                 }
                 Ok(None) => {}
-                Err(error) => client.warn(format!("the link is not requested: {error}")),
+                Err(error) => client
+                    .warn(Message::new("the link is not requested: ").because(error.message())),
             }
         } else if let Ok(ParentPage::Stored { linked, .. }) = client.find_parent_page(&name)
             && linked != Some(page)
@@ -588,7 +589,7 @@ fn request_to_join(form: &mut FormSubmission<'_>) -> FormParseResult {
             && !client.watches_at_login()
             && let Err(refusal) = autostart::enable_start_at_login(client)
         {
-            client.warn_with_remedy(Advice::quoting(refusal.message));
+            client.warn(refusal.message);
         }
         Ok(format!("You asked to join {}.", display_page_name(&page_name)))
     })

@@ -2,7 +2,7 @@
 
 use std::path::{MAIN_SEPARATOR, Path, PathBuf};
 
-use djdns_base::util::{advice::Advice, mutex::lock, plural::format_count};
+use djdns_base::util::{message::Message, mutex::lock, plural::format_count};
 use djdns_client::{ClientError, NoteKind};
 
 use crate::server::submission::{FieldErrorExt, FormRefusal, FormSubmission};
@@ -20,9 +20,11 @@ pub fn uploaded_folder_path(form: &FormSubmission<'_>) -> Result<PathBuf, FormRe
 }
 
 /// Removes the temporary folder from the paths in a message.
-fn strip_temp_folder(message: &str, folder: &Path) -> String {
+fn strip_temp_folder(message: &Message, folder: &Path) -> Message {
     let folder = folder.display().to_string();
-    message.replace(&format!("{folder}{MAIN_SEPARATOR}"), "").replace(&folder, "the folder")
+    message.clone().map_texts(&|text| {
+        text.replace(&format!("{folder}{MAIN_SEPARATOR}"), "").replace(&folder, "the folder")
+    })
 }
 
 /// Shows an error at the folder, unless it is about another field.
@@ -38,10 +40,8 @@ pub fn to_upload_refusal(error: ClientError, folder: &Path) -> FormRefusal {
 pub fn filter_upload_notes(form: &FormSubmission<'_>, folder: &Path) {
     let mut notes = lock(&form.notes);
     let remarks = notes.iter().filter(|(kind, _)| *kind != NoteKind::Detail);
-    let tidied = |note: &Advice| {
-        Advice::new(strip_temp_folder(&note.fact, folder), strip_temp_folder(&note.remedy, folder))
-    };
-    let mut kept: Vec<_> = remarks.map(|(kind, note)| (*kind, tidied(note))).collect();
+    let mut kept: Vec<_> =
+        remarks.map(|(kind, note)| (*kind, strip_temp_folder(note, folder))).collect();
     if kept.len() > NOTES_SHOWN {
         let more = kept.len() - NOTES_SHOWN;
         kept.truncate(NOTES_SHOWN);

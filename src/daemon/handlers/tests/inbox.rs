@@ -257,7 +257,7 @@ fn an_inbox_asks_its_owner_for_a_sealing_node() {
     home.vote(PAGE, &key(2), change, Approve);
     assert_eq!((asks(&mut home, &key(1)), asks(&mut home, &key(9))), (1, 0));
     let obstacle = inbox(&mut home, &key(1)).obstacles.remove(0);
-    let said = describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_string();
+    let said = describe_obstacle(&obstacle, &DisplayNames::unnamed()).to_text();
     assert!(said.contains(&format!("`djdns host {PAGE}")), "{said}");
     let named = home.presence(PAGE, &key(1), &key(7).public());
     home.submit(&[&named]).unwrap();

@@ -103,7 +103,7 @@ fn a_page_stops_growing_at_the_memory_limit() {
     let is_refusal = |verdict: &Verdict| matches!(verdict, Verdict::NotNow(why) if why.contains(TOO_LARGE_MESSAGE));
     assert!(verdicts.iter().all(is_refusal), "{verdicts:?}");
     assert!(narrow.node.submit(&said).unwrap_err().to_string().contains(TOO_LARGE_MESSAGE));
-    assert!(notices(&narrow).contains("club.ct. is almost too large"), "{}", notices(&narrow));
+    assert!(notices(&narrow).contains("club.ct is almost too large"), "{}", notices(&narrow));
 
     wide.host(&id);
     let followed = narrow.node.follow(&id, &from, vec![wide.sealed(&id)]);

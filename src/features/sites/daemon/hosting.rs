@@ -11,7 +11,7 @@ use std::{
 
 use djdns_api::{
     features::sites::{MissingPart, SiteError},
-    problem::{Problem, ProblemKind, Remedy},
+    problem::{Problem, ProblemKind},
 };
 use djdns_base::{
     id::Id,
@@ -73,7 +73,6 @@ pub(crate) fn collect_problems(sites: &SiteManager) -> Vec<Problem> {
             SiteError::Unavailable(_) if is_complete(&listed.record) => return None,
             SiteError::Unavailable(reason) => {
                 Problem::new(ProblemKind::SiteIncomplete { site, reason })
-                    .with_remedy(Remedy::ShowPeers)
             }
             SiteError::Invalid(reason) => Problem::new(ProblemKind::SiteInvalid { site, reason }),
         })

@@ -1,7 +1,7 @@
 //! The sentences about container engines and their networks.
 
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, Step, message, step},
     plural::{join_displayed, singular_or_plural},
 };
 use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
@@ -12,33 +12,35 @@ use crate::{
 };
 
 impl CutOffNetworks {
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         let engine = self.engine.name();
         let noun = singular_or_plural(self.networks.len(), "network", "networks");
         let networks =
             join_displayed(self.networks.iter().map(BlockedContainerNetwork::describe), ", ");
-        let mut advice = advice!(
+        let message = message!(
             "containers in {engine}'s {noun} {networks} may resolve no names";
             "They cannot reach {CONTAINER_NAMESERVER}, the nameserver that they get at their start"
         );
 
         if let Some(settings) = &self.settings {
-            return advice
-                .then(&format!("Remove {CONTAINER_NAMESERVER} from {settings}"))
-                .then(self.engine.engine_restart_hint())
-                .then(&format!(
-                    "Start a container that needs page names with `--dns {CONTAINER_NAMESERVER}`"
+            return message
+                .step(format!("Remove {CONTAINER_NAMESERVER} from {settings}"))
+                .step(self.engine.engine_restart_hint())
+                .step(step!(
+                    "Start a container that needs page names with "["--dns {CONTAINER_NAMESERVER}"]
                 ));
         }
 
         let server = self.server.map_or("ROUTER".to_owned(), |server| server.to_string());
-        advice =
-            advice.then(&format!("Create them with `--dns {server}`, or with `dns:` in Compose"));
-        if self.networks.iter().any(|network| network.barrier == RelayBarrier::Firewall) {
-            advice = advice
-                .then(&format!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}"));
-        }
-        advice
+        let has_firewall =
+            self.networks.iter().any(|network| network.barrier == RelayBarrier::Firewall);
+        message
+            .step(step!("Create them with " ["--dns {server}"] ", or with `dns:` in Compose"))
+            .step(
+                has_firewall.then(|| {
+                    step!("Or let the firewall forward port 53 of {CONTAINER_NAMESERVER}")
+                }),
+            )
     }
 }
 
@@ -70,15 +72,12 @@ impl ContainerEngine {
         }
     }
 
-    pub fn engine_restart_hint(self) -> &'static str {
-        match self {
-            ContainerEngine::Docker => {
-                "Then run `sudo systemctl restart docker`, which stops the running containers"
-            }
-            ContainerEngine::DockerSnap => {
-                "Then run `sudo snap restart docker`, which stops the running containers"
-            }
-            ContainerEngine::Podman => "Then restart the containers",
-        }
+    pub fn engine_restart_hint(self) -> Step {
+        let command = match self {
+            ContainerEngine::Docker => "sudo systemctl restart docker",
+            ContainerEngine::DockerSnap => "sudo snap restart docker",
+            ContainerEngine::Podman => return step!("Then restart the containers"),
+        };
+        step!("Then run " ["{command}"] ", which stops the running containers")
     }
 }

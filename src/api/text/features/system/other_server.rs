@@ -5,13 +5,11 @@ use std::{
     fmt::{Display, Formatter},
 };
 
-use djdns_base::util::advice::{Advice, advice, display_advice};
+use djdns_base::util::message::{Message, Step, display_message, message, step};
 
 use crate::{
     features::system::other_server::{ForwarderSettings, OtherServerProblem, ServerProgram},
-    text::{
-        features::system::format_https_command, plain_text::sanitize, problem::TAKE_PORT_53_HINT,
-    },
+    text::{features::system::format_https_command, plain_text::sanitize, problem::take_port_53},
 };
 
 /// The domains that Unbound answers itself, before it looks at forwarded zones (unbound.conf(5), "default local zones").
@@ -19,11 +17,6 @@ const UNBOUND_LOCAL_ZONES: [&str; 2] = [".home.arpa", ".test"];
 
 /// Where the web interface of AdGuard Home has its upstreams. It overwrites edits of its file while it runs.
 const ADGUARD_UPSTREAMS_MENU_PATH: &str = "\"Upstream DNS servers\" in its DNS settings";
-
-/// The steps for a server that may have a loopback interface of its own.
-pub(crate) const CONTAINER_SETUP_HINT: &str = "A container reaches that address only with the host's network. Otherwise first add its network to \
-    the setting `allow` of djdns, and this machine's LAN address with a port to `dns`\n\
-    After `djdns serve --restart`, `djdns status` prints these steps with that address";
 
 impl Display for ServerProgram {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -40,121 +33,130 @@ impl Display for ServerProgram {
 
 impl ServerProgram {
     /// The command after which the program uses changed settings.
-    fn restart_command(&self) -> &'static str {
-        match self {
-            ServerProgram::PiHole { .. } => "`sudo systemctl restart pihole-FTL`",
-            ServerProgram::Dnsmasq => "`sudo systemctl restart dnsmasq`",
-            ServerProgram::Unbound => "`sudo systemctl restart unbound`",
+    fn restart_step(&self) -> Step {
+        let unit = match self {
+            ServerProgram::PiHole { .. } => "pihole-FTL",
+            ServerProgram::Dnsmasq => "dnsmasq",
+            ServerProgram::Unbound => "unbound",
             ServerProgram::AdGuardHome | ServerProgram::Unknown { .. } => {
-                "its command for a restart"
+                return step!("its command for a restart");
             }
-        }
+        };
+        step!(["sudo systemctl restart {unit}"])
     }
 }
 
 impl OtherServerProblem {
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         match self {
-            OtherServerProblem::NotForwarded { names, forwarding } => advice!(
+            OtherServerProblem::NotForwarded { names, forwarding } => forwarding.add_instructions(message!(
                 "{} has port 53 on this machine, and its clients do not get all page names", forwarding.program;
-                "For example, it does not find {}\n{}", names.join(", "), forwarding.format_instructions()
-            ),
-            OtherServerProblem::Outdated { domains, forwarding } => advice!(
+                "For example, it does not find {}", names.join(", ")
+            )),
+            OtherServerProblem::Outdated { domains, forwarding } => forwarding.add_instructions(message!(
                 "{} forwards a domain to djdns that has no page on this machine", forwarding.program;
-                "Queries for {} can go in a circle, and then time out\n{}", domains.join(", "), forwarding.format_instructions()
-            ),
-            OtherServerProblem::NotAsked { program, address, servers } => advice!(
+                "Queries for {} can go in a circle, and then time out", domains.join(", ")
+            )),
+            OtherServerProblem::NotAsked { program, address, servers } => message!(
                 "{program} answers page names, but this machine's own programs do not ask it";
-                "They ask {servers}. Make {address} the first nameserver in the machine's network settings, \
-                 or in /etc/resolv.conf"
-            ),
-            OtherServerProblem::SharesGateway { program, labels } => advice!(
+                "They ask {servers}"
+            )
+            .step(format!("Make {address} the first nameserver in the machine's network settings, or in /etc/resolv.conf"))
+            .joined(". "),
+            OtherServerProblem::SharesGateway { program, labels } => message!(
                 "{program} gives the household an unreachable address for sites and services";
-                "It passes on the gateway's address, which exists only inside this machine\n\
-                 To let names with an address of their own keep it, run {}", format_https_command(labels)
-            ),
+                "It passes on the gateway's address, which exists only inside this machine"
+            )
+            .step(step!("To let names with an address of their own keep it, run ").and(format_https_command(labels))),
             OtherServerProblem::Leftover { program, file } => {
                 let place = match program {
-                    ServerProgram::AdGuardHome => ADGUARD_UPSTREAMS_MENU_PATH.to_owned(),
-                    _ => format!("{file}, and run {}", program.restart_command()),
+                    ServerProgram::AdGuardHome => Step::from(ADGUARD_UPSTREAMS_MENU_PATH),
+                    _ => step!("{file}, and run ").and(program.restart_step()),
                 };
-                advice!(
-                    "{program} still forwards page names to djdns, and they fail while no daemon answers";
-                    "To end that, remove the lines for djdns from {place}"
-                )
+                message!("{program} still forwards page names to djdns, and they fail while no daemon answers")
+                    .step(step!("To end that, remove the lines for djdns from ").and(place))
             }
-            OtherServerProblem::Stopped { address } => advice!(
+            OtherServerProblem::Stopped { address } => message!(
                 "programs get no page names, because the DNS server that had port 53 does not answer";
-                "djdns leaves the port to that server, and answers at {address}. Start that server\n\
-                 If it is gone for good, {TAKE_PORT_53_HINT}"
-            ),
+                "djdns leaves the port to that server, and answers at {address}"
+            )
+            .step("Start that server")
+            .joined(". ")
+            .step(take_port_53("If it is gone for good, ")),
         }
     }
 }
 
 impl ForwarderSettings {
     /// What the user writes where, and runs afterwards.
-    fn format_instructions(&self) -> String {
-        let steps = self.format_config_changes();
-        match self.file.is_none() && self.to.ip().is_loopback() {
-            true => format!("{steps}\n{CONTAINER_SETUP_HINT}"),
-            false => steps,
+    fn add_instructions(&self, message: Message) -> Message {
+        let message = self.add_config_changes(message);
+
+        // A server without a file may be in a container, which has a loopback interface of its own.
+        if self.file.is_some() || !self.to.ip().is_loopback() {
+            return message;
         }
+        message
+            .step(
+                "A container reaches that address only with the host's network. Otherwise first add its network to \
+                 the setting `allow` of djdns, and this machine's LAN address with a port to `dns`",
+            )
+            .step(step!("After " ["djdns serve --restart"] ", " ["djdns status"] " prints these steps with that address"))
     }
 
-    fn format_config_changes(&self) -> String {
+    fn add_config_changes(&self, message: Message) -> Message {
         let lines = match &self.program {
             ServerProgram::PiHole { .. } | ServerProgram::Dnsmasq => self.dnsmasq_lines(),
             ServerProgram::Unbound => self.unbound_lines(),
-            ServerProgram::AdGuardHome => return self.format_adguard_instructions(),
+            ServerProgram::AdGuardHome => return self.add_adguard_instructions(message),
             ServerProgram::Unknown { process } => {
-                let hint = match process {
-                    Some(_) => "",
-                    None => "\n`djdns system enable` names the program",
-                };
-                return format!(
-                    "Let it forward only these domains to {}: {}\n\
-                     Exempt them from its DNSSEC validation and its rebind protection{hint}",
-                    self.to,
-                    self.domains.join(", ")
-                );
+                return message
+                    .step(format!(
+                        "Let it forward only these domains to {}: {}",
+                        self.to,
+                        self.domains.join(", ")
+                    ))
+                    .step("Exempt them from its DNSSEC validation and its rebind protection")
+                    .step(
+                        process
+                            .is_none()
+                            .then(|| step!(["djdns system enable"] " names the program")),
+                    );
             }
         };
         let lines = format!("    {}", lines.join("\n    "));
 
-        if let Some(file) = &self.file {
-            let switch = match self.program {
-                ServerProgram::PiHole { is_version_6: true } => {
-                    "`sudo pihole-FTL --config misc.etc_dnsmasq_d true` and "
-                }
-                _ => "",
-            };
-            let restart = self.program.restart_command();
-            return format!(
-                "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}\nThen run {switch}{restart}"
-            );
-        }
-        format!("Add these lines to its settings, and restart it:\n{lines}")
+        let Some(file) = &self.file else {
+            return message
+                .step(format!("Add these lines to its settings, and restart it:\n{lines}"));
+        };
+        let read_directory = (self.program == ServerProgram::PiHole { is_version_6: true })
+            .then(|| step!(["sudo pihole-FTL --config misc.etc_dnsmasq_d true"] " and "));
+        message
+            .step(format!(
+                "Put these lines into {file}, in place of any earlier lines for djdns:\n{lines}"
+            ))
+            .step(step!("Then run ").and(read_directory).and(self.program.restart_step()))
     }
 
     /// AdGuard Home refuses the whole line if it refuses one domain.
-    fn format_adguard_instructions(&self) -> String {
+    fn add_adguard_instructions(&self, message: Message) -> Message {
         let domains = self.domains.iter().map(String::as_str);
         let (accepted, refused): (Vec<&str>, Vec<&str>) =
             domains.partition(|domain| self.program.can_forward(domain));
 
-        let mut steps = format!(
+        let message = message.step(format!(
             "Add this line to {ADGUARD_UPSTREAMS_MENU_PATH}, in place of any earlier line for djdns, and apply it:\n    [/{}/]{}",
             accepted.join("/"),
             self.to
-        );
-        if !refused.is_empty() {
-            steps += &format!(
-                "\nThe line leaves out {}: AdGuard Home refuses a top-level name with `_`, or with `-` at an end",
-                refused.join(", ")
-            );
+        ));
+        if refused.is_empty() {
+            return message;
         }
-        steps
+        message.cause(format!(
+            "The line leaves out {}: AdGuard Home refuses a top-level name with `_`, or with `-` at an end",
+            refused.join(", ")
+        ))
     }
 
     /// Only the pages' domains are forwarded, because the program may be the upstream of djdns.
@@ -186,7 +188,7 @@ impl ForwarderSettings {
     }
 }
 
-display_advice!(OtherServerProblem);
+display_message!(OtherServerProblem);
 
 #[cfg(test)]
 mod tests {
@@ -199,7 +201,7 @@ mod tests {
             to: "127.0.0.1:5300".parse().unwrap(),
             domains: vec!["ourclub".to_owned(), "attic.home.arpa".to_owned()],
         };
-        forwarding.format_instructions()
+        forwarding.add_instructions(Message::default()).to_text()
     }
 
     #[test]
@@ -222,7 +224,7 @@ mod tests {
 
         let unknown = steps(ServerProgram::Unknown { process: None }, None);
         for steps in [adguard(None), unknown, steps(ServerProgram::Dnsmasq, None)] {
-            assert!(steps.ends_with(CONTAINER_SETUP_HINT), "{steps}");
+            assert!(steps.contains("\nA container reaches that address only"), "{steps}");
         }
     }
 
@@ -233,7 +235,7 @@ mod tests {
         let forwarding =
             ForwarderSettings { program: ServerProgram::AdGuardHome, file: None, to, domains };
 
-        let steps = forwarding.format_instructions();
+        let steps = forwarding.add_instructions(Message::default()).to_text();
         assert!(steps.contains("[/a_b.club/our-club/]"), "{steps}");
         assert!(steps.contains("leaves out a_b, club-:"), "{steps}");
         assert!(ServerProgram::Dnsmasq.can_forward("a_b"));

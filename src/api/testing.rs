@@ -1,4 +1,6 @@
-//! Makes values of any type that serde can read, until every variant of every enum in it has appeared.
+//! Samples of all problems, for the tests of the console and for the manual.
+//!
+//! It makes values of any type that serde can read, until every variant of every enum in it has appeared.
 
 use std::{
     any::type_name,
@@ -12,19 +14,30 @@ use serde::de::{
     VariantAccess, Visitor, value::Error,
 };
 
+use crate::problem::{InternalProblem, Problem, ProblemKind};
+
 /// Far more attempts than the rarest variant needs.
 const ATTEMPTS: u64 = 60_000;
+
+/// Problems of every kind, about a page with this name. A text is the name of its field in capitals, and a number is 3.
+pub fn sample_problems(name: &'static str) -> Vec<Problem> {
+    let kinds = sample_all_variants::<ProblemKind>(name).into_iter().map(Problem::new);
+    // As one variant among many, these would hardly be reached.
+    let internal = sample_all_variants::<InternalProblem>(name).into_iter().map(Problem::from);
+    kinds.chain(internal).collect()
+}
 
 /// Values that have every variant.
 ///
 /// # Panics
 /// If no value of some variant can be made. Its text then needs a row in [`Sampler::text`].
-pub(super) fn sample_all_variants<T: DeserializeOwned>() -> Vec<T> {
+pub fn sample_all_variants<T: DeserializeOwned>(name: &'static str) -> Vec<T> {
     let mut values = Vec::new();
     let mut seen = BTreeSet::new();
     let mut failures = BTreeMap::new();
     for seed in 0..ATTEMPTS {
-        let mut sampler = Sampler { state: seed, wanted: "", chosen: Vec::new() };
+        let mut sampler =
+            Sampler { state: seed, name, field: "text", wanted: "", chosen: Vec::new() };
         let value = T::deserialize(&mut sampler);
         let paths = (1..=sampler.chosen.len())
             .map(|end| format!("{}: {}", sampler.chosen[0], sampler.chosen[end - 1]));
@@ -46,6 +59,9 @@ pub(super) fn sample_all_variants<T: DeserializeOwned>() -> Vec<T> {
 
 struct Sampler {
     state: u64,
+    name: &'static str,
+    /// The field that is being read.
+    field: &'static str,
     /// The name of the type that is being read.
     wanted: &'static str,
     chosen: Vec<String>,
@@ -64,15 +80,21 @@ impl Sampler {
     }
 
     fn wanted_type(&self) -> &str {
-        self.wanted.trim_end_matches('>').rsplit("::").next().unwrap()
+        self.wanted.trim_end_matches('>').rsplit("::").next().unwrap_or_default()
     }
 
     fn bytes(&self) -> Vec<u8> {
         match self.wanted_type() {
-            "Name" => Name::parse("xn--kche-0ra.club.").unwrap().wire().to_vec(),
-            "Owner" => Owner::parse("www", &Name::root()).unwrap().wire().to_vec(),
+            "Name" => Name::parse(self.name).expect("it is a name").wire().to_vec(),
+            "Owner" => Owner::parse("www", &Name::root()).expect("it is a label").wire().to_vec(),
             _ => SecretKey::from_seed(&[1; 32]).public().raw().0.to_vec(),
         }
+    }
+
+    fn number(&self) -> u64 {
+        let is_date = self.wanted_type() == "Timestamp"
+            || self.wanted_type() == "u64" && ["at", "until", "expires"].contains(&self.field);
+        if is_date { 1_800_000_000 } else { 3 }
     }
 
     fn text(&self) -> String {
@@ -80,12 +102,15 @@ impl Sampler {
             "SocketAddr" => "192.0.2.1:53".to_owned(),
             "IpAddr" | "Ipv4Addr" => "192.0.2.1".to_owned(),
             "ServiceUrl" => "http://localhost:8096".to_owned(),
+            "String" if self.field == "selector" => self.name.to_owned(),
+            "String" => self.field.to_uppercase(),
             _ => "text".to_owned(),
         }
     }
 }
 
-struct Elements<'s>(&'s mut Sampler, usize);
+/// The number of elements that are left, and the names of all if they are fields.
+struct Elements<'s>(&'s mut Sampler, usize, &'static [&'static str]);
 
 impl<'de> SeqAccess<'de> for Elements<'_> {
     type Error = Error;
@@ -96,6 +121,9 @@ impl<'de> SeqAccess<'de> for Elements<'_> {
     ) -> Result<Option<S::Value>, Error> {
         let Some(left) = self.1.checked_sub(1) else { return Ok(None) };
         self.1 = left;
+        if let Some(field) = self.2.iter().rev().nth(left) {
+            self.0.field = field;
+        }
         self.0.read(seed).map(Some)
     }
 }
@@ -123,7 +151,7 @@ impl<'de> VariantAccess<'de> for Variant<'_> {
     }
 
     fn tuple_variant<V: Visitor<'de>>(self, count: usize, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements(self.0, count))
+        visitor.visit_seq(Elements(self.0, count, &[]))
     }
 
     fn struct_variant<V: Visitor<'de>>(
@@ -131,14 +159,14 @@ impl<'de> VariantAccess<'de> for Variant<'_> {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements(self.0, fields.len()))
+        visitor.visit_seq(Elements(self.0, fields.len(), fields))
     }
 }
 
 macro_rules! read_numbers {
     ($($method:ident)*) => {$(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-            visitor.visit_u64(3)
+            visitor.visit_u64(self.number())
         }
     )*};
 }
@@ -173,7 +201,7 @@ impl<'de> Deserializer<'de> for &mut Sampler {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements(self, 1))
+        visitor.visit_seq(Elements(self, 1, &[]))
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(
@@ -181,7 +209,7 @@ impl<'de> Deserializer<'de> for &mut Sampler {
         count: usize,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements(self, count))
+        visitor.visit_seq(Elements(self, count, &[]))
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
@@ -190,7 +218,7 @@ impl<'de> Deserializer<'de> for &mut Sampler {
         fields: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, Error> {
-        visitor.visit_seq(Elements(self, fields.len()))
+        visitor.visit_seq(Elements(self, fields.len(), fields))
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
