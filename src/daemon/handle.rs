@@ -687,7 +687,7 @@ mod tests {
         let domain = Name::parse("dead.example").unwrap();
         let ruled = UpstreamSettings { rules: vec![(domain, vec![upstream(3)])], ..asked() };
         check(&ruled, |pool| fail(pool, 2, 1), true, &[]);
-        let words = "names below dead.example. do not resolve: 192.0.2.3 has not responded since";
+        let words = "names below dead.example do not resolve: 192.0.2.3 has not responded since";
         check(&ruled, |pool| fail(pool, 2, 2), true, &[words]);
     }
 

@@ -14,6 +14,6 @@ pub mod transfer_refusal;
 pub mod upstream;
 
 /// A name in a sentence: without its final dot. The root stays a dot.
-fn format_host(name: &djdns_page::name::Name) -> String {
+pub fn format_host(name: &djdns_page::name::Name) -> String {
     if name.is_root() { name.to_string() } else { name.to_host() }
 }

@@ -395,12 +395,12 @@ mod tests {
         let said = |here| said_of(here, OPERATION_LIFE.as_secs() - 1);
         assert_eq!(
             said(false),
-            "club. is behind: its newest final state, dated 2026-11-27T01:22:00Z, is accepted \
+            "club is behind: its newest final state, dated 2026-11-27T01:22:00Z, is accepted \
              here only at that time\nProposals and votes are exchanged meanwhile"
         );
         assert_eq!(
             said(true),
-            "club. is ahead of its peers: they accept its newest final state, dated \
+            "club is ahead of its peers: they accept its newest final state, dated \
              2026-11-27T01:22:00Z, only at that time\nProposals and votes are exchanged meanwhile"
         );
         for here in [false, true] {

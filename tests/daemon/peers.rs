@@ -474,12 +474,12 @@ fn each_node_resolves_a_fork_for_itself() {
     twin.says(&["page", "show", "club"], "height 2, ");
     twin.types(&["connect", &three.reached_at]);
     for node in [&twin, &three] {
-        node.says(&["status"], "club. is forked: at height 2");
+        node.says(&["status"], "club is forked: at height 2");
     }
     let seal = three.seal_of("club");
     assert!(three.types(&["page", "choose", "club", &seal]).contains("which this machine has"));
     // The other node has shown its seal again by now. Its own operator decides there.
-    twin.says(&["status"], "club. is forked: at height 2");
+    twin.says(&["status"], "club is forked: at height 2");
     assert!(!three.types(&["status"]).contains("is forked"));
     // The chosen seal may come from the other node before this one answers.
     let chosen = twin.types(&["page", "choose", "club", &seal, "--yes"]);

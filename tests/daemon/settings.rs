@@ -34,7 +34,7 @@ fn unused_settings_start_and_are_named() {
     assert!(code == Some(1) && said.contains(rule), "{said}");
     let status = || text(&run(&home, &["status", "--config", &config]).stdout);
     let said = status();
-    for notice in [rule, "`allow` has no effect", "rule for ff.ct.", "example.org. in [public]"] {
+    for notice in [rule, "`allow` has no effect", "rule for ff.ct ", "example.org in [public]"] {
         assert!(said.contains(notice), "{notice}: {said}");
     }
     home.write("djdns.toml", "hosts = false\ndoq = ['127.0.0.1:0']\n");

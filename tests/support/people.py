@@ -94,7 +94,7 @@ CUT = """
 OWN_WORDS = """
     const view = document.querySelector("main")?.cloneNode(true);
     if (!view || !document.getElementById("live")) return "";
-    view.querySelectorAll("details").forEach(fold => /^(Command|Details)/.test(fold.firstElementChild.textContent) && fold.remove());
+    view.querySelectorAll("details").forEach(fold => /^(Command|Details|Steps in a terminal)/.test(fold.firstElementChild.textContent) && fold.remove());
     view.querySelectorAll(".copy-box, blockquote, textarea, noscript").forEach(part => part.remove());
     view.querySelectorAll(":not(bdi, code, a, strong, time)").forEach(block => block.append("\\n"));
     return view.textContent.replace(/“[^”]*”/g, "“”");
@@ -173,7 +173,7 @@ class Person:
         return page
 
     def check_words(self):
-        """Fails if the view has options, commands, long ids, raw records or encoded names outside the folds Command and Details."""
+        """Fails if the view has options, commands, long ids, raw records or encoded names outside the folds that are meant for them."""
         text = self.until("the view's words", f"return [(() => {{ {OWN_WORDS} }})()]")[0]
         for quoted in self.quoted:
             text = text.replace(quoted, "")

@@ -594,7 +594,7 @@ pub(super) mod tests {
         let lost = "if a node is permanently lost, have its participant run `djdns host club. --old-node-lost` on \
          another machine";
         let begin =
-            "changes of club. do not become final, though names can still be changed, until";
+            "changes of club do not become final, though names can still be changed, until";
         let expect = format!(
             "{begin} the nodes of 4 of 5 participants can sign (now 3): start the nodes of {away}; {lost}, or vote \
              them out with `djdns propose club. participant remove KEY` once enough other nodes can sign"

@@ -121,7 +121,7 @@ mod tests {
         let votes = |nodes: &[u8]| AwaitedEvent::Votes(nodes.iter().copied().map(node).collect());
         let turn = |n| AwaitedEvent::Proposal { node: Some(node(n)), until: Some(Timestamp(NOW)) };
         let check = |said: String, expect: &str| {
-            assert_eq!(said, format!("the next seal of club. {expect}"));
+            assert_eq!(said, format!("the next seal of club {expect}"));
         };
         check(
             line(25, votes(&[3]), None),

@@ -260,7 +260,7 @@ fn a_lost_address_is_reported_after_a_restart() {
     follower::update_followed_names(&node, &|| interfaces(&["9.9.9.2"]));
     let [problem] = &find_problems(&node)[..] else { panic!("{:?}", find_problems(&node)) };
     let notice = problem.to_string();
-    assert!(notice.starts_with("www.club. still has the address 9.9.9.1"), "{notice}");
+    assert!(notice.starts_with("www.club still has the address 9.9.9.1"), "{notice}");
     assert!(notice.contains("club set www A 9.9.9.2"), "{notice}");
     follower::update_followed_names(&node, &|| interfaces(&["9.9.9.1"]));
     assert_eq!(find_problems(&node), []);
@@ -366,7 +366,7 @@ fn a_page_gets_only_seals_until_the_user_chooses_it() {
         let all = Api::offline(&node).node_status().problems;
         to_strings(problems_in_areas(&all, &[ProblemArea::Storage, ProblemArea::General]))
     };
-    let line = "a.far. names this node, which only seals it. To host it: `djdns page follow a.far. --announce`";
+    let line = "a.far names this node, which only seals it. To host it: `djdns page follow a.far. --announce`";
     assert_eq!(problems(), [line]);
     assert!(node.page(&page).unwrap().page().height() > 0);
     let announce = WishChange { announce: Some(true), ..WishChange::default() };

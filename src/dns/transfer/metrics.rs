@@ -104,7 +104,10 @@ impl TransferMetrics {
         add_to_counter(&self.refusals[refusal.index()], 1);
         let from = client.address.to_canonical();
         if lock(&self.recent).is_due(from, refusal, now) {
-            tracing::warn!("refused to transfer {page} to {from}: {refusal}");
+            tracing::warn!(
+                "refused to transfer {} to {from}: {refusal}",
+                djdns_diagnostics::format_host(page)
+            );
         }
         if client.transport != Transport::Udp {
             self.notify_observer(from, page, TransferEvent::Refused(refusal));

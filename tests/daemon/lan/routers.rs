@@ -221,7 +221,7 @@ fn public_address_comes_first_and_is_reloaded() {
     reload(&setting("home.club:4242"));
     expect_addresses(&node, &["192.0.2.80:4242", "10.77.0.1:31415"]);
     reload(&setting("none.club"));
-    node.types_until(&["peers"], "none.club. of `public-address` does not resolve");
+    node.types_until(&["peers"], "none.club of `public-address` does not resolve");
     reload(NO_MAPPING);
     node.types_until_without(&["peers"], "public-address");
     expect_addresses(&node, &["10.77.0.1:31415"]);

@@ -221,7 +221,7 @@ fn a_star_seals_soon_after_its_start() {
 #[test]
 #[ignore = "needs namespaces: tests/run namespaces"]
 fn a_restored_leaf_votes_after_meeting_a_quorum() {
-    const REASON: &str = "does not vote on club. yet: it was restored from a backup";
+    const REASON: &str = "does not vote on club yet: it was restored from a backup";
     let lan = Lan::new(3);
     let mut nodes = star(&lan);
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "first");
@@ -260,7 +260,7 @@ fn stored_votes(node: &Node, page: &str) -> usize {
 
 /// The line of `djdns status` about the next seal, or nothing.
 fn seal_line(said: &str) -> &str {
-    said.lines().find(|said| said.contains("the next seal of club.")).unwrap_or_default()
+    said.lines().find(|said| said.contains("the next seal of club ")).unwrap_or_default()
 }
 
 /// S9 accepts: a seal by daemons that meet in pairs, and are killed after each meeting.
@@ -286,7 +286,7 @@ fn a_seal_travels_between_pairs_of_laptops() {
     nodes[0].run(&lan.machines[0]);
     change(&nodes[0], [PEOPLE[0], PEOPLE[1]], "second");
     let alone =
-        "the next seal of club. has not begun: no other machine of the page has been seen yet";
+        "the next seal of club has not begun: no other machine of the page has been seen yet";
     for command in [&["status", "--details"][..], &["proposals", "club", "--details"]] {
         let said = nodes[0].types(command);
         assert!(said.contains(alone) && !said.contains("final within"), "{said}");

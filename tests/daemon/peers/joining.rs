@@ -74,7 +74,7 @@ fn special_names_of_the_root_page_are_reported() {
     let ann = Node::start(&[]);
     assert!(!ann.types(&["status"]).contains("special names"));
     ann.founds(".", "$TTL 60\nrouter.lan A 192.0.2.66\n");
-    ann.says(&["status"], "replaces special names of local networks, at and below lan.");
+    ann.says(&["status"], "replaces special names of local networks, at and below lan");
 }
 
 /// G13 accepts: a request to take part from a node that learns of a host only afterwards.

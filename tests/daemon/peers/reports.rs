@@ -77,5 +77,5 @@ fn a_page_that_has_not_arrived_is_not_joined_twice() {
         let said = node.try_types(words).unwrap_or_else(|said| said);
         assert!(!said.contains("page join"), "{said}");
     }
-    node.says(&["status"], "trusted for club., is missing: no peer is connected");
+    node.says(&["status"], "trusted for club, is missing: no peer is connected");
 }

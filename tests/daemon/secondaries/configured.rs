@@ -167,7 +167,7 @@ fn failed_notifications_are_logged_and_counted() {
     assert_eq!((pages, troubles.len()), (1, 1), "{troubles:?}");
     assert!(
         troubles[0]
-            .contains("refused to transfer ff.ct. to 127.0.0.1: its request has no TSIG signature")
+            .contains("refused to transfer ff.ct to 127.0.0.1: its request has no TSIG signature")
     );
     assert!(daemon.health().contains("something needs attention"), "{}", daemon.health());
     ask(&signed(axfr(&page), key(), now));
@@ -183,8 +183,8 @@ fn failed_notifications_are_logged_and_counted() {
         "its secret for the key mirror differs (BADSIG)",
         "it signed with hmac-sha512, but the key mirror is for hmac-sha256 (BADKEY)",
         "it signed with the unknown key miror (BADKEY). The key of [transfer] is mirror",
-        "refused to transfer no.page. to 127.0.0.1: no page of that name is stored here",
-        "refused to transfer ff.ct. to 127.0.0.1: its request has no TSIG signature. Use the key mirror (hmac-sha256)",
+        "refused to transfer no.page to 127.0.0.1: no page of that name is stored here",
+        "refused to transfer ff.ct to 127.0.0.1: its request has no TSIG signature. Use the key mirror (hmac-sha256)",
     ] {
         assert_eq!(log.matches(words).count(), 1, "{words}\n{log}");
     }

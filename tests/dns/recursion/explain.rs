@@ -82,10 +82,10 @@ fn hidden_names_of_the_root_are_reported() {
     run(async || {
         server(UPSTREAM, |_, _| "nxdomain".into()).await;
         let home = with_root("www.free A 192.0.2.80, 1.0.20.172.in-addr.arpa PTR www.free.").await;
-        check(&home, "explain www.free", "names below www.free. are not served").await;
+        check(&home, "explain www.free", "names below www.free are not served").await;
 
         let daemon = serve(&home, "");
-        check(&home, "status", "names below www.free. are not served").await;
+        check(&home, "status", "names below www.free are not served").await;
         check(&home, "explain www.free", "allow-tld = [\"www.free\"]").await;
         // `--replace` has agreed to private reverse names.
         check(&home, "resolve 172.20.0.1", "PTR www.free.").await;

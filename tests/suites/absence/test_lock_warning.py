@@ -88,7 +88,7 @@ class LockWarning(lab.Test):
         self.addCleanup(ben.leave)
         ben.go("inbox")
         ben.point_at("Renew the club", near="can no longer be changed")
-        ben.click("Details", near="can no longer be changed")
+        ben.click("Steps in a terminal", near="can no longer be changed")
         ben.sees("djdns page renew ourclub --only-active")
 
     def test_a_change_of_a_name_can_still_pass(self):

@@ -99,6 +99,9 @@ class Tools(lab.Test):
             self.assertEqual(explained["page"], "ourclub.")
             self.assertTrue(explained["untrusted"]["reasons"])
             self.assertIn("ourclub.", [page["name"] for page in (await it.call("list_pages"))["pages"]])
+            listed = await it.call("list_problems")
+            self.assertEqual(len(listed["untrusted"]["problems"]), listed["total"])
+            self.assertTrue(listed["health"])
             page = (await it.call("read_page", page="ourclub"))["untrusted"]
             self.assertIn("ann", [person["name"] for person in page["participants"]])
             self.assertIn("192.0.2.80", [row["data"] for row in page["records"]])

@@ -1,5 +1,7 @@
 """A club's everyday views: sites come first, the words are plain, and a dismissed notice stays away until it changes."""
 
+import json
+
 import lab
 from club import Home, LivedIn, site
 from everyday import jargon
@@ -90,11 +92,19 @@ class Lived(Views):
             ann.sees(outcome)
             self.assertEqual(jargon(ann), [])
 
+    def test_scripts_get_the_steps_of_a_problem_as_data(self):
+        home = self.ann.home
+        for report in (home.run("status", "--json"), home.curl("http://127.0.0.1:8053/health?format=json").text):
+            problem = next(problem for problem in json.loads(report)["problems"] if problem["code"] == "service-not-listening")
+            self.assertIn(SILENT, problem["fact"])
+            self.assertEqual([step["command"] for step in problem["steps"]], [problem["remedy"]])
+            self.assertTrue(problem["remedy"].startswith("djdns unshare "), problem)
+
     def test_a_warning_says_what_to_do(self):
         ann = self.ann
         ann.go()
         ann.point_at("Stop sharing it", near=SILENT)
-        ann.click("Details", near=SILENT)
+        ann.click("Steps in a terminal", near=SILENT)
         ann.sees("Start the program")
         self.assertEqual(ann.faults(), [])
         # Two proposals conflict, which asks nothing of a voter.

@@ -99,7 +99,7 @@ class Start(lab.Test):
         ben.go("")
         ben.sees("This machine's system refuses to send")
         ben.click("Show the steps")
-        ben.click("Details")
+        ben.click("Steps in a terminal")
         ben.sees("Joining ourclub", "nftables")
         self.assertNotIn("Looking for your friend's machine", ben.text)
         ben.home.execute("nft", "delete table inet own")

@@ -62,7 +62,7 @@ class Story(lab.Test):
         lab.wait_for(lambda: answer(self.ann, "home.ourclub") == [(60, new)], "the new address", seconds=60)
         print(f"({time.monotonic() - begun:.0f} s) ", end="", flush=True)
         notices = "\n".join(self.ben.json("status")["notices"])
-        self.assertIn(f"voted.ourclub. still has the address {old}", notices)
+        self.assertIn(f"voted.ourclub still has the address {old}", notices)
         self.assertIn(f"djdns set voted A {new} --page ourclub", notices)
 
     def test_the_owner_seals_alone(self):

@@ -51,7 +51,7 @@ fn an_unsealed_page_names_the_missing_seats() {
     assert_eq!(home.health(), "no daemon is running, so DNS is not served: `djdns serve`");
     let change = home.propose(PAGE, &key(1), "brick", &["60 A 192.0.2.20"]);
     home.vote(PAGE, &key(2), change, Approve);
-    let named = "changes of new.ff.ct. do not become final, though names can still be changed, until 4 of 5 \
+    let named = "changes of new.ff.ct do not become final, though names can still be changed, until 4 of 5 \
                  participants have named a node (so far 0): have ";
     let (health, found) = (home.health(), unsealed(&mut home));
     assert!(health.contains("; changes to a page cannot become final"), "{health}");

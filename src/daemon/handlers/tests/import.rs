@@ -391,7 +391,7 @@ fn a_damaged_page_is_named_with_its_fault() {
     );
     let (health, notices) = (home.health(), notices(&mut home));
     assert!(health.contains("a trusted page is damaged"), "{health}");
-    let named = format!("carried.ct., page {}, is not available: the log", scripted.id());
+    let named = format!("carried.ct, page {}, is not available: the log", scripted.id().short());
     assert!(notices.iter().any(|notice| notice.starts_with(&named)), "{notices:?}");
     assert_eq!(home.forget("carried.ct").name, Some(name("carried.ct")));
     assert!(home.pages().iter().all(|page| page.damaged.is_none()));

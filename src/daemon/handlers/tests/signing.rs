@@ -41,7 +41,7 @@ fn a_forgotten_page_is_not_signed_again_at_a_height() {
     let mut home = home.reopened();
     assert_eq!(host(&mut home, raw), [0, 0, 0, 0]);
     assert!(
-        held(&home).contains("signed a seal of own.ct. at height 1 already"),
+        held(&home).contains("signed a seal of own.ct at height 1 already"),
         "{}",
         held(&home)
     );
@@ -78,7 +78,7 @@ fn a_vote_binds_only_its_own_key() {
     let mut home = home.reopened();
     assert_eq!(host(&mut home, raw), [0, 0, 0, 0]);
     assert!(
-        held(&home).contains("signed a seal of own.ct. at height 1 already"),
+        held(&home).contains("signed a seal of own.ct at height 1 already"),
         "{}",
         held(&home)
     );

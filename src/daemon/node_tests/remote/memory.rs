@@ -73,7 +73,7 @@ fn a_stored_page_beyond_the_limit_is_left_alone() {
     for max in [MAX, MAX / 10] {
         let narrow = home(wide.disk.reboot(KEPT), 11, Some(max));
         assert!(narrow.node.page(&small).is_some() && narrow.node.page(&huge).is_none());
-        let expect = "club.ct. is too large for a 32-bit machine, and is not served\n";
+        let expect = "club.ct is too large for a 32-bit machine, and is not served\n";
         assert!(notices(&narrow).contains(expect), "{}", notices(&narrow));
         let row = narrow.node.damaged()[0].row();
         assert!(row.is_too_large());

@@ -139,8 +139,8 @@ fn problem_is_reported_once_for_all_pages() {
     };
     check(|_| 9, "rejects NOTIFY for every page (2 so far, NOTAUTH). ");
     check(|_| 5, "rejects NOTIFY for every page (2 so far, REFUSED). ");
-    check(|name| if name == "ct." { 2 } else { 9 }, "fails on NOTIFY for ct. (SERVFAIL). ");
-    check(|_| 4, "fails on NOTIFY for ct. and 1 more (NOTIMP). ");
+    check(|name| if name == "ct." { 2 } else { 9 }, "fails on NOTIFY for ct (SERVFAIL). ");
+    check(|_| 4, "fails on NOTIFY for ct and 1 more (NOTIMP). ");
 }
 
 #[test]
@@ -252,7 +252,7 @@ fn refusal_is_shown_for_an_hour_or_until_transfer() {
     assert_eq!(story.troubles(0), [""; 0]);
     story.refuse(home, 0);
     story.refuse(home, 60_000);
-    let line = format!("refused to transfer ct. to {home}: {}", Refusal::Busy);
+    let line = format!("refused to transfer ct to {home}: {}", Refusal::Busy);
     assert_eq!(story.troubles(120_000), [line + " (since 08:00 UTC, 2 minutes ago)"]);
     assert_eq!(story.troubles(60_000 + shown), [""; 0]);
     story.secondaries.asked(home, &page("ff.ct"), 1, 120_000);

@@ -83,7 +83,7 @@ impl Story {
 #[test]
 fn secondary_is_named_while_it_stands_still() {
     let mut story = Story::new();
-    let expect = "the secondary 192.0.2.1:53 is behind on example.org. since 08:00 UTC, 15 seconds ago: \
+    let expect = "the secondary 192.0.2.1:53 is behind on example.org since 08:00 UTC, 15 seconds ago: \
                   it has serial 6, and this machine has serial 7";
     assert_eq!(story.stand_still(Some(6)).lines().next(), Some(expect));
     assert_eq!(story.answer(Some(6)), None, "it is logged once");
