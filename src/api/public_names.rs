@@ -20,7 +20,7 @@ pub struct PortalMode {
 }
 
 /// Why portal mode does not start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PortalError {
     /// The duration is zero or too long.
     Duration,

@@ -49,6 +49,7 @@ pub mod side_effect;
 pub mod simulation;
 mod space;
 pub mod spelling;
+pub mod steps;
 pub mod successors;
 pub(crate) mod trace;
 pub mod tree;

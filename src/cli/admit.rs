@@ -8,7 +8,10 @@ use djdns_api::{
     draft::PageSelector,
     text::{change::warn_of_duplicate_name, shell_word::quote_page_name},
 };
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{message, step},
+    plural::format_count,
+};
 use djdns_client::{
     AdmitOptions, Applicant, ClientError, ErrorKind, FoundingState, Id, ProposalState, PublicKey,
     QuestionKind, Result, Risk, key_prefix,
@@ -100,9 +103,12 @@ impl AdmitCommand {
         let options = AdmitOptions { key: self.author.key, done: self.done };
         let applicants = context.applicants_and_returning(&self.page);
         if applicants.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            context.show_hint(
-                "`djdns admit PAGE` lists who waits, and `djdns admit PAGE NAME` admits a person",
-            );
+            context.show_hint(step!(
+                ["djdns admit PAGE"]
+                " lists who waits, and "
+                ["djdns admit PAGE NAME"]
+                " admits a person"
+            ));
         }
         let applicants = applicants?;
         let asks =
@@ -121,10 +127,9 @@ impl AdmitCommand {
                 }
                 Some(lost) if !self.lost_key => {
                     let member = describe_replaced_member(&applicant, lost);
-                    let facts = format!(
-                        "{} asks to replace a lost key\n{warning}",
-                        describe_applicant(&applicant)
-                    );
+                    let facts =
+                        message!("{} asks to replace a lost key", describe_applicant(&applicant))
+                            .cause(warning);
                     let risk = Risk::new(facts, format!("Replace the key of {member}?"));
                     context.require_consent(&risk.with_option("--lost-key"), false)?;
                     true
@@ -181,8 +186,8 @@ impl AdmitCommand {
                 )
             });
             output::print(&lines.collect::<String>())?;
-            context.show_note(format!(
-                "to admit them: `djdns admit {page} NAME…` or `djdns admit {page} --all`"
+            context.show_note(step!(
+                "to admit them: " ["djdns admit {page} NAME…"] " or " ["djdns admit {page} --all"]
             ));
         }
         Ok(())
@@ -281,20 +286,21 @@ pub(crate) fn admit_applicants(
     };
     context.show_note(match admitted.founding {
         FoundingState::Open { places } => {
-            format!(
-                "{name} expects {}. To end the founding sooner: `djdns admit {name} --done`",
-                format_count(places, "more friend")
-            )
+            message!("{name} expects {}", format_count(places, "more friend"))
+                .step(step!("To end the founding sooner: " ["djdns admit {name} --done"]))
+                .joined(". ")
         }
-        FoundingState::Closing => format!(
-            "all votes become equal once every friend has finished joining {name} and a friend has approved this\n\
-             djdns does both when the friends next use it. If all have finished, one friend approves in `djdns inbox`\n\
-             This machine makes that change final, so it has to be online afterwards"
-        ),
-        FoundingState::Ended => format!(
-            "a new {subject} needs 70 % of the votes. The other members vote in `djdns inbox`\n\
-             `djdns proposals {name}` shows the votes"
-        ),
+        FoundingState::Closing => message!(
+            "all votes become equal once every friend has finished joining {name} and a friend has approved this"
+        )
+        .cause("djdns does both when the friends next use it")
+        .step(step!("If all have finished, one friend approves in " ["djdns inbox"]))
+        .joined(". ")
+        .cause("This machine makes that change final, so it has to be online afterwards"),
+        FoundingState::Ended => message!("a new {subject} needs 70 % of the votes")
+            .step(step!("The other members vote in " ["djdns inbox"]))
+            .joined(". ")
+            .step(step!(["djdns proposals {name}"] " shows the votes")),
     });
     Ok(())
 }
@@ -345,10 +351,10 @@ fn select_applicants(applicants: &[Applicant], names: &[String]) -> Result<Vec<A
         };
         match applicants.iter().filter(matches).collect::<Vec<_>>() {
             found if found.len() > 1 => {
-                return Err(ClientError::refused(format!(
-                    "several people call themselves `{name}`: {}\nAsk your friend for the key, and give it instead of the name",
-                    list(found)
-                )));
+                return Err(ClientError::refused(
+                    message!("several people call themselves `{name}`: {}", list(found))
+                        .step("Ask your friend for the key, and give it instead of the name"),
+                ));
             }
             found if found.is_empty() => {
                 let waiting = if applicants.is_empty() {
@@ -356,9 +362,9 @@ fn select_applicants(applicants: &[Applicant], names: &[String]) -> Result<Vec<A
                 } else {
                     list(applicants.iter().collect())
                 };
-                return Err(ClientError::not_found(format!(
-                    "no request from `{name}` has arrived\nWaiting requests: {waiting}"
-                )));
+                return Err(ClientError::not_found(
+                    message!("no request from `{name}` has arrived"; "Waiting requests: {waiting}"),
+                ));
             }
             found if chosen.contains(found[0]) => {}
             found => chosen.push(found[0].clone()),

@@ -1,6 +1,7 @@
 //! Prints the result of trusting a page.
 
 use djdns_api::text::{display_domain, shell_word::shell_quote};
+use djdns_base::util::message::{message, step};
 use djdns_client::{Result, TrustedPage};
 
 use crate::{context::CommandContext, output};
@@ -34,9 +35,10 @@ pub(crate) fn print_trusted_page(context: &CommandContext, trusted: &TrustedPage
             true => format!("djdns page forget {} --untrust", shell_quote(name)),
             false => format!("djdns page join {} {before} --replace", shell_quote(name)),
         };
-        context.show_note(format!(
-            "until now these names came from the page {before}\nTo go back: `{way_back}`"
-        ));
+        context.show_note(
+            message!("until now these names came from the page {before}")
+                .step(step!("To go back: "["{way_back}"])),
+        );
     }
     Ok(())
 }

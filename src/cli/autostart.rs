@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use crate::json::contract::prints;
 use clap::Args;
+use djdns_base::util::message::{message, step};
 use djdns_client::{Result, notices::settings::NoticeSettings, secrets::SecretKind};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -68,8 +69,8 @@ impl AutostartCommand {
             context.show_note("djdns was not set up to start at login");
         } else {
             context.show_note(
-                "djdns no longer starts at login, and its notices have ended\n\
-                 To stop a daemon that still runs: `djdns serve --stop`",
+                message!("djdns no longer starts at login, and its notices have ended")
+                    .step(step!("To stop a daemon that still runs: "["djdns serve --stop"])),
             );
         }
         if context.json {

@@ -8,6 +8,7 @@ use std::{
 
 use crate::json::contract::prints;
 use clap::Args;
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     BackupContents, BackupOptions, ClientError, Result, limits::BACKUP_CHUNK_BYTES,
     secrets::SecretKind,
@@ -128,7 +129,8 @@ impl BackupCommand {
         let is_piped = is_stdout_path(&self.file);
         if is_piped && context.json {
             return Err(ClientError::invalid(
-                "the backup and the JSON report cannot both go to standard output\nGive a file name, or omit --json",
+                message!("the backup and the JSON report cannot both go to standard output")
+                    .step(step!("Give a file name, or omit " {"--json"})),
             ));
         }
         let options = BackupOptions {
@@ -148,12 +150,15 @@ impl BackupCommand {
         if self.no_keys || left_out.is_empty() {
             return Ok(());
         }
-        Err(ClientError::refused(format!(
-            "the backup was written, but it lacks keys that no other machine can give you\n\
-             It lacks: {}\n\
-             A script, a pipe, sudo and a file that others can read need --keys. To leave them out, add --no-keys",
-            left_out.join("; ")
-        )))
+        Err(ClientError::refused(
+            message!(
+                "the backup was written, but it lacks keys that no other machine can give you"
+            )
+            .cause(format!("It lacks: {}", left_out.join("; ")))
+            .step(step!("A script, a pipe, sudo and a file that others can read need " {"--keys"}))
+            .step(step!("To leave them out, add " {"--no-keys"}))
+            .joined(". "),
+        ))
     }
 
     fn print_report(
@@ -193,8 +198,9 @@ fn write_to_stdout(
 fn open_binary_stdout() -> Result<BufWriter<File>> {
     if io::stdout().is_terminal() {
         return Err(ClientError::invalid(
-            "a backup is binary and cannot be shown on a terminal\n\
-             Give a file name, or pipe the backup to a program: `djdns backup - | …`",
+            message!("a backup is binary and cannot be shown on a terminal").step(step!(
+                "Give a file name, or pipe the backup to a program: "["djdns backup - | …"]
+            )),
         ));
     }
     let out = SecretOutput::open(SecretKind::Backup).into_file();

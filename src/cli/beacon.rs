@@ -1,11 +1,9 @@
 //! `djdns beacon`: this node's address as a code for other nodes (D1).
 
-use crate::json::contract::prints;
-use crate::json::proposals::ProposalJson;
+use crate::json::{contract::prints, proposals::ProposalJson};
 use clap::{Args, Subcommand};
-use djdns_api::report::BeaconReport;
-use djdns_api::{draft::PageSelector, report::peers::PEERS_OFF_MESSAGE};
-use djdns_base::time;
+use djdns_api::{draft::PageSelector, report::BeaconReport, text::error::peer::describe_peers_off};
+use djdns_base::{time, util::message::message};
 use djdns_client::{ClientError, DecodedBeacon, Result};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -109,9 +107,10 @@ impl BeaconCommand {
         let long = beacon.long.as_ref().filter(|_| self.long || self.qr);
         let code = long.unwrap_or(&beacon.short);
         if peers_are_off {
-            context.show_note(format!(
-                "note: other nodes cannot use this code, because {PEERS_OFF_MESSAGE}"
-            ));
+            context.show_note(
+                message!("note: other nodes cannot use this code, because ")
+                    .because(describe_peers_off()),
+            );
         } else if self.qr && beacon.long.is_none() {
             context.show_note(
                 "note: this is the short form, because no address of this node is known",

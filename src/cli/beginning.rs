@@ -3,6 +3,7 @@
 use std::{env, path::PathBuf};
 
 use clap::Args;
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, QuestionKind, Result, keys::ring::Keyring, location::LocationSource,
     presence::parse_person_name,
@@ -54,7 +55,7 @@ impl OnboardingArgs {
         } else if context.uses_system_service()? {
             "`djdns watch` shows a notice when a vote waits. Start it now and at each login? [Y/n]"
         } else {
-            context.show_hint("to get a notice when a vote waits, run `djdns autostart`");
+            context.show_hint(step!("to get a notice when a vote waits, run "["djdns autostart"]));
             return Ok(true);
         };
 
@@ -68,7 +69,7 @@ impl OnboardingArgs {
         }
         // The club works without notices.
         if let Err(error) = start_at_login(context) {
-            context.warn(error);
+            context.warn(error.message());
         }
         Ok(true)
     }
@@ -81,8 +82,10 @@ impl OnboardingArgs {
 pub(crate) fn start_at_login(context: &mut CommandContext) -> Result<()> {
     context.start_at_login(&current_exe_path()?)?;
     context.show_note(
-        "djdns runs, starts at each login, and shows a notice when something waits for you\n\
-         To undo this: `djdns autostart --off`",
+        message!(
+            "djdns runs, starts at each login, and shows a notice when something waits for you"
+        )
+        .step(step!("To undo this: "["djdns autostart --off"])),
     );
     Ok(())
 }
@@ -117,7 +120,11 @@ pub(crate) fn ask_user_name(
     }
     loop {
         let Some(reply) = terminal::prompt("Your name, as your friends will see it:")? else {
-            return Err(ClientError::invalid("no name was entered. Give your name with --name"));
+            return Err(ClientError::invalid(
+                message!("no name was entered")
+                    .step(step!("Give your name with " {"--name"}))
+                    .joined(". "),
+            ));
         };
         match parse_person_name(&reply) {
             Ok(name) => return Ok(Some(name)),

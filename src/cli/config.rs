@@ -12,8 +12,8 @@ use std::{
 
 use crate::json::contract::prints;
 use clap::{Args, Subcommand};
-use djdns_client::EffectiveConfig;
-use djdns_client::{ConfigCheck, Result, Setting, session::read_env_var};
+use djdns_base::util::message::step;
+use djdns_client::{ConfigCheck, EffectiveConfig, Result, Setting, session::read_env_var};
 use djdns_config::variables;
 use djdns_os::platform::Platform;
 use schemars::JsonSchema;
@@ -198,9 +198,11 @@ fn show(context: &mut CommandContext) -> Result<()> {
     report.notes.iter().for_each(|note| text += &format!("note: {note}\n"));
     context.print_paged(&text)?;
     if !context.details {
-        context.show_hint(
-            "all other settings have their defaults, which `djdns config show --details` lists",
-        );
+        context.show_hint(step!(
+            "all other settings have their defaults, which "
+            ["djdns config show --details"]
+            " lists"
+        ));
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `djdns demo`: starts the demonstration again.
 
 use clap::Args;
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::step};
 use djdns_client::Result;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -41,8 +41,8 @@ impl DemoCommand {
 
         output::print("the demonstration answers its made-up names, such as brickwindows.ff.ct\n")?;
         context.show_note(match root.replaced {
-            Some(before) => format!("To go back: `djdns page join . {before}`"),
-            None => "To stop it: `djdns page forget . --untrust`".to_owned(),
+            Some(before) => step!("To go back: "["djdns page join . {before}"]),
+            None => step!("To stop it: "["djdns page forget . --untrust"]),
         });
         Ok(())
     }

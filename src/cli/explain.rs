@@ -1,7 +1,6 @@
 //! `djdns explain`: why a name is answered as it is, and what is still missing.
 
-use crate::json::contract::prints;
-use crate::json::lookup::ExplanationJson;
+use crate::json::{contract::prints, lookup::ExplanationJson};
 use clap::Args;
 use djdns_api::{
     lookup::{AnswerOrigin, AnswerReason, LookupResult, NameExplanation},
@@ -12,6 +11,7 @@ use djdns_api::{
         shell_word::shell_quote,
     },
 };
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     AnswerStatus, ClientError, ProposalState, ResponseCode, Result, review::ReviewsById,
     signing::KeyNames, timeline,
@@ -71,9 +71,9 @@ impl ExplainCommand {
                 && explained.code == Some(ResponseCode::NxDomain)
                 && lookup.records.is_empty()
             {
-                context.show_note(format!(
-                    "to propose or request this name: `djdns set {} ADDRESS`",
-                    shell_quote(name.to_host())
+                context.show_note(step!(
+                    "to propose or request this name: "
+                    ["djdns set {} ADDRESS", shell_quote(name.to_host())]
                 ));
             }
         }
@@ -81,12 +81,16 @@ impl ExplainCommand {
         if let Some(obstacle) = context.features().find_map(|feature| {
             feature.find_resolver_problem(&data_dir, name, explained.page.is_some())
         }) {
-            context.warn(obstacle);
+            context.warn_of_problem(&obstacle);
         } else if !context.json
             && !lookup.records.is_empty()
             && is_bypassed_by_system(context, &explained)?
         {
-            context.show_note("other programs on this machine do not ask djdns for this name. To change that: `djdns system enable`");
+            context.show_note(
+                message!("other programs on this machine do not ask djdns for this name")
+                    .step(step!("To change that: "["djdns system enable"]))
+                    .joined(". "),
+            );
         }
 
         match explained.code {

@@ -10,9 +10,13 @@ use djdns_api::{
         display_domain, display_page_name,
         links::{format_parent_name, link_command},
         shell_word::quote_page_name,
+        steps,
     },
 };
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{message, step},
+    plural::format_count,
+};
 use djdns_client::{
     AdmitOptions, ClientError, FoundOptions, FoundedPage, FoundingState, Name, QuestionKind,
     Result, founding::FoundingSpec, links::LinkSubmission, participant,
@@ -115,7 +119,8 @@ impl FoundCommand {
     pub(crate) fn run(self, context: &mut CommandContext) -> Result<()> {
         if self.beginning.wait && !terminal::is_interactive() {
             return Err(ClientError::invalid(
-                "--wait needs a terminal here, to confirm each friend\nUse `djdns admit` after the friends have joined",
+                message!("--wait needs a terminal here, to confirm each friend")
+                    .step(step!("Use " ["djdns admit"] " after the friends have joined")),
             ));
         }
 
@@ -144,12 +149,17 @@ impl FoundCommand {
         let page = quote_page_name(&self.page);
         let page_id = founded.invitation.page.to_string();
         if !has_daemon && self.alone {
-            context.warn("the daemon is not running, so no program can resolve these names\nStart it with `djdns autostart`");
+            context.warn(
+                message!("the daemon is not running, so no program can resolve these names")
+                    .step(step!("Start it with "["djdns autostart"])),
+            );
         } else if !has_daemon {
-            context.show_note(format!(
-                "warning: the daemon is not running, so your friends cannot reach this machine\n\
-                 Start it with `djdns serve`. Then `djdns invite {page}` prints a line with this machine's address"
-            ));
+            context.show_note(
+                message!("warning: the daemon is not running, so your friends cannot reach this machine")
+                    .step(steps::start_daemon())
+                    .step(step!("Then " ["djdns invite {page}"] " prints a line with this machine's address"))
+                    .joined(". "),
+            );
         }
         if !context.json {
             print_invitation(context, &founded, self.qr)?;
@@ -179,14 +189,18 @@ impl FoundCommand {
             return Ok(());
         }
         if !has_daemon || context.has_omissions() || !self.beginning.waits_for_user(context) {
-            context.show_note(format!(
-                "you decide alone for now. After your friends have joined, run `djdns admit {page}`"
-            ));
+            context.show_note(
+                message!("you decide alone for now")
+                    .step(step!("After your friends have joined, run "["djdns admit {page}"]))
+                    .joined(". "),
+            );
             return Ok(());
         }
-        context.show_note(format!(
-            "waiting for your friends. You can press Ctrl-C, and run `djdns admit {page}` later"
-        ));
+        context.show_note(
+            message!("waiting for your friends")
+                .step(step!("You can press Ctrl-C, and run " ["djdns admit {page}"] " later"))
+                .joined(". "),
+        );
         confirm_friends(
             context,
             &page_id,
@@ -212,22 +226,33 @@ fn parse_page_name(text: &str) -> std::result::Result<Name, String> {
 fn print_invitation(context: &CommandContext, founded: &FoundedPage, with_qr: bool) -> Result<()> {
     let name = display_page_name(&founded.invitation.name);
     let already = if founded.is_new { "" } else { "already " };
+    let founding = message!("{name} is {already}founded");
     let usage = match founded.friends {
-        0 => "Write down your recovery code: `djdns key code`\n\
-              On your other machines, run `djdns join LINE --recover` with that code\n\
-              A machine that only uses the names runs `djdns join LINE --only-follow`\n\
-              Friends can join later with the same line"
-            .to_owned(),
-        1 => "Send this line to your friend, who runs `djdns join LINE`".to_owned(),
-        friends => format!(
-            "Send this line to your {}, who run `djdns join LINE`",
-            format_count(friends, "friend")
-        ),
+        0 => founding
+            .step(step!("Write down your recovery code: " ["djdns key code"]))
+            .joined(". ")
+            .step(step!("On your other machines, run " ["djdns join LINE --recover"] " with that code"))
+            .step(step!("A machine that only uses the names runs " ["djdns join LINE --only-follow"]))
+            .cause("Friends can join later with the same line:"),
+        1 => founding
+            .step(step!("Send this line to your friend, who runs " ["djdns join LINE"] ":"))
+            .joined(". "),
+        friends => founding
+            .step(step!(
+                ("Send this line to your {}, who run ", format_count(friends, "friend"))
+                ["djdns join LINE"]
+                ":"
+            ))
+            .joined(". "),
     };
     if OutsideUse::for_name(&founded.invitation.name).is_some() {
-        context.show_note("each person who joins has to agree that the page replaces these names. A terminal asks, and a script adds --replace");
+        context.show_note(
+            message!("each person who joins has to agree that the page replaces these names")
+                .step(step!("A terminal asks, and a script adds " {"--replace"}))
+                .joined(". "),
+        );
     }
-    context.show_note(format!("{name} is {already}founded. {usage}:"));
+    context.show_note(usage);
 
     let line = &founded.invitation.line;
     if with_qr {
@@ -243,12 +268,16 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
         ParentPage::Stored { page, linked: None } => page,
         ParentPage::None if !is_below_missing_link(context, name)? => return Ok(false),
         ParentPage::None | ParentPage::Unavailable => {
-            context.show_note(format!(
-                "no link was requested, because this machine does not have {} yet\n\
-                 To request the link later: `{}`",
-                format_parent_name(name),
-                link_command("request", name, founded.invitation.page)
-            ));
+            context.show_note(
+                message!(
+                    "no link was requested, because this machine does not have {} yet",
+                    format_parent_name(name)
+                )
+                .step(step!(
+                    "To request the link later: "
+                    ["{}", link_command("request", name, founded.invitation.page)]
+                )),
+            );
             return Ok(false);
         }
         ParentPage::Stored { .. } => return Ok(false),
@@ -268,7 +297,8 @@ fn offer_link(context: &mut CommandContext, founded: &FoundedPage) -> Result<boo
         participant::own_participant_keys(context, &parent.to_string()).unwrap_or_default();
     let verb = if own_keys.is_empty() { "request" } else { "propose" };
     let command = link_command(verb, name, founded.invitation.page);
-    context.show_note(format!("with a link, {aim}\nTo {verb} the link: `{command}`"));
+    context
+        .show_note(message!("with a link, {aim}").step(step!("To {verb} the link: "["{command}"])));
     Ok(false)
 }
 
@@ -285,11 +315,11 @@ fn explain_link(context: &CommandContext, name: &Name, link: &LinkSubmission) {
 
     context.show_note(match link {
         LinkSubmission::Proposed(_) => {
-            format!("you proposed the link in {parent}, as proposal {id}")
+            message!("you proposed the link in {parent}, as proposal {id}")
         }
-        LinkSubmission::Requested(_) => format!(
-            "you asked {parent} for the link. `djdns request status {id}` shows the decision"
-        ),
+        LinkSubmission::Requested(_) => message!("you asked {parent} for the link")
+            .step(step!(["djdns request status {id}"] " shows the decision"))
+            .joined(". "),
     });
 }
 

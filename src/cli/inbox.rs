@@ -5,9 +5,10 @@ use std::{
     io::{self, IsTerminal},
 };
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
-use crate::proposals::single::SingleListing;
+use crate::{
+    json::{contract::prints, petitions::PetitionJson},
+    proposals::single::SingleListing,
+};
 use clap::Args;
 use djdns_api::{
     item::VotableItem,
@@ -19,9 +20,13 @@ use djdns_api::{
         quorum,
         review::standing,
         shell_word::{quote_page_name, shell_quote},
+        steps,
     },
 };
-use djdns_base::{id::Id, util::plural::join_displayed};
+use djdns_base::{
+    id::Id,
+    util::{message::message, plural::join_displayed},
+};
 use djdns_client::{
     Batch, ClientError, PageInbox, Petition, Proposal, QuestionKind, Result,
     attendance::MemberListLength,
@@ -137,10 +142,13 @@ impl InboxCommand {
                 _ => {
                     let keys: Vec<String> =
                         waiting.iter().map(|inbox| inbox.key.to_string()).collect();
-                    Err(ClientError::refused(format!(
-                        "several of your keys have items in their inbox: {}\nChoose one with --as",
-                        keys.join(", ")
-                    )))
+                    Err(ClientError::refused(
+                        message!(
+                            "several of your keys have items in their inbox: {}",
+                            keys.join(", ")
+                        )
+                        .step(steps::choose_key()),
+                    ))
                 }
             };
         }
@@ -291,9 +299,9 @@ impl InboxRenderer<'_> {
     fn render_notices(&self, inbox: &djdns_client::Inbox) -> String {
         let obstacles = inbox.obstacles.iter().map(|obstacle| {
             if self.details {
-                quorum::describe_obstacle(obstacle, self.known.people()).to_string()
+                quorum::describe_obstacle(obstacle, self.known.people()).to_text()
             } else {
-                standing::describe_obstacle(obstacle, self.known.reader()).to_string()
+                standing::describe_obstacle(obstacle, self.known.reader()).to_text()
             }
         });
         let notices = (inbox

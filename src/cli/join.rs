@@ -2,8 +2,11 @@
 
 use crate::json::contract::prints;
 use clap::Args;
-use djdns_api::text::{display_domain, shell_word::quote_page_name};
-use djdns_base::util::plural::to_strings;
+use djdns_api::text::{display_domain, shell_word::quote_page_name, steps};
+use djdns_base::util::{
+    message::{message, step},
+    plural::to_strings,
+};
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_client::{
     ClientError, JoinOptions, JoinRequest, JoinedPage, QuestionKind, Result, TrustedPage,
@@ -16,7 +19,7 @@ use super::{
     anchor,
     beginning::{self, OnboardingArgs},
 };
-use crate::{args::SignerArgs, context::CommandContext, output, output::sanitize, terminal};
+use crate::{args::SignerArgs, context::CommandContext, output, terminal};
 
 mod returning;
 
@@ -122,7 +125,15 @@ impl JoinCommand {
         if let Some(loan) = loan.as_ref().filter(|_| trusted.is_here())
             && let Err(error) = context.find_member_by_name(&page.to_string(), &loan.delegate)
         {
-            context.warn(format!("{error}\nYour vote is lent only if that person is a member when you are admitted. To choose another person, run this command again"));
+            context.warn(
+                error
+                    .message()
+                    .cause(
+                        "Your vote is lent only if that person is a member when you are admitted",
+                    )
+                    .step("To choose another person, run this command again")
+                    .joined(". "),
+            );
         }
         let mut request = self.returning.join(context, &trusted, &options, code.as_ref())?;
         super::seats::save_loan_choice(context, &trusted, request.as_ref(), loan.as_ref())?;
@@ -214,14 +225,23 @@ fn prompt_for_invitation(
 
     if lines.is_empty() && recovers {
         return Err(ClientError::invalid(
-            "the invitation is missing, and a recovery code does not say where your club is\n\
-             Ask any member for the line from `djdns invite`, and run `djdns join LINE --recover`",
+            message!(
+                "the invitation is missing, and a recovery code does not say where your club is"
+            )
+            .step(step!(
+                "Ask any member for the line from "
+                ["djdns invite"]
+                ", and run "
+                ["djdns join LINE --recover"]
+            )),
         ));
     }
     if lines.is_empty() {
         return Err(ClientError::invalid(
-            "the invitation is missing\n\
-             Run `djdns join LINE` with the line that a friend sent you. Any member prints one with `djdns invite`",
+            message!("the invitation is missing")
+                .step(step!("Run " ["djdns join LINE"] " with the line that a friend sent you"))
+                .step(step!("Any member prints one with "["djdns invite"]))
+                .joined(". "),
         ));
     }
     Ok(())
@@ -233,16 +253,14 @@ fn explain_missing_page(
     is_inviter_reachable: bool,
 ) {
     let Some(joining) = trusted.joining.as_ref().filter(|_| !trusted.is_here()) else { return };
-    context.show_note(format!(
-        "{}\n`djdns status` shows when the page is here",
-        sanitize(&joining.to_string())
-    ));
+    context.show_note(joining.message().step(steps::status_shows("when the page is here")));
     if !is_inviter_reachable && context.find_send_denied_problem().is_none() {
-        context.show_note(format!(
-            "this invitation does not lead to a machine that is online\n\
-             If the page does not arrive, ask your friend for a new line from `djdns invite {}`",
-            quote_page_name(&trusted.name)
-        ));
+        context.show_note(
+            message!("this invitation does not lead to a machine that is online").step(step!(
+                "If the page does not arrive, ask your friend for a new line from "
+                ["djdns invite {}", quote_page_name(&trusted.name)]
+            )),
+        );
     }
 }
 

@@ -6,9 +6,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::json::contract::prints;
-use crate::json::contract::prints_no_json;
+use crate::json::contract::{prints, prints_no_json};
 use clap::{Args, Subcommand};
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, Identity, Passphrase, QuestionKind, Result,
     keys::{retired::review::TheftAnswers, ring::Keyring},
@@ -170,10 +170,15 @@ impl KeyCommand {
                     prompt_optional_passphrase(&name, passphrase)
                 })?;
                 show_key(context, &key)?;
-                context.show_note(format!(
-                    "share the public key. Keep the key file secret\n\
-                         You cannot vote without the file, so keep a copy: `djdns key export {name} -o FILE`"
-                ));
+                context.show_note(
+                    message!("share the public key")
+                        .step("Keep the key file secret")
+                        .joined(". ")
+                        .step(step!(
+                            "You cannot vote without the file, so keep a copy: "
+                            ["djdns key export {name} -o FILE"]
+                        )),
+                );
                 Ok(())
             }
             KeySubcommand::List => list_keys(context),
@@ -195,9 +200,11 @@ impl KeyCommand {
                     (Some(key), _) => context.name_key(&name, &key)?,
                     (None, true) => context.forget_key_name(&name)?,
                     (None, false) => {
-                        return Err(ClientError::invalid(format!(
-                            "the key to name `{name}` is missing: `djdns key name {name} did:key:z6Mk…`"
-                        )));
+                        return Err(ClientError::invalid(
+                            message!("the key to name `{name}` is missing")
+                                .step(step!(["djdns key name {name} did:key:z6Mk…"]))
+                                .joined(": "),
+                        ));
                     }
                 };
                 if context.json {

@@ -1,7 +1,10 @@
 //! The option `--local` of `set`, `add`, `delete` and `names`: shows local names and their changes.
 
 use djdns_api::text::display_domain;
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{message, step},
+    plural::format_count,
+};
 use djdns_client::{
     ClientError, NamesOptions, Result,
     local_names::{self, LocalChanges, LocalName, LocalSource},
@@ -123,9 +126,10 @@ pub(crate) fn list(context: &mut CommandContext, options: &NamesOptions) -> Resu
 
     if list.names.is_empty() {
         context.show_note(match options.find.as_deref().filter(|text| !text.is_empty()) {
-            Some(text) => format!("no local name has `{text}`"),
-            None => "this machine has no local names. To add one: `djdns set NAME ADDRESS --local`"
-                .to_owned(),
+            Some(text) => message!("no local name has `{text}`"),
+            None => message!("this machine has no local names")
+                .step(step!("To add one: "["djdns set NAME ADDRESS --local"]))
+                .joined(". "),
         });
     } else {
         let mut text = render_table(context, &list.names);
@@ -135,10 +139,11 @@ pub(crate) fn list(context: &mut CommandContext, options: &NamesOptions) -> Resu
         context.print_paged(&text)?;
     }
     if list.has_long_hosts_file {
-        context.show_note(format!(
-            "{} is too long to be listed. `djdns explain NAME` shows whether it has a name",
-            system_dns::hosts_file().display()
-        ));
+        context.show_note(
+            message!("{} is too long to be listed", system_dns::hosts_file().display())
+                .step(step!(["djdns explain NAME"] " shows whether it has a name"))
+                .joined(". "),
+        );
     }
     Ok(())
 }

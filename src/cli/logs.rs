@@ -2,8 +2,8 @@
 
 use crate::json::contract::prints;
 use clap::Args;
-use djdns_api::report::running::LogPart;
-use djdns_api::report::running::{LogLine, LogSeverity};
+use djdns_api::report::running::{LogLine, LogPart, LogSeverity};
+use djdns_base::util::message::{message, step};
 use djdns_client::{QueryLogState, Result};
 
 use super::{
@@ -35,13 +35,17 @@ impl LogsCommand {
         if let Err(error) = context.data_dir()
             && let Some(client) = client_despite_config_error(context)
         {
-            context.warn(error);
+            context.warn(error.message());
             **context = client.with_ui(TerminalUi::new(context.quiet));
         }
 
         let mut part = context.fetch_log_lines(None)?;
         if context.query_log_state().is_ok_and(|state| state != QueryLogState::Off) {
-            context.show_hint("DNS queries are not in this log: `djdns queries` shows them");
+            context.show_hint(
+                message!("DNS queries are not in this log")
+                    .step(step!(["djdns queries"] " shows them"))
+                    .joined(": "),
+            );
         }
         let skipped = self.lines.map_or(0, |lines| part.lines.len().saturating_sub(lines));
         part.lines.drain(..skipped);

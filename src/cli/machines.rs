@@ -5,9 +5,12 @@ use std::env;
 use crate::json::contract::prints;
 use clap::{Args, Subcommand, ValueEnum};
 use djdns_api::text::{
-    copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name,
+    copied_home, machines as text, plain_text::sanitize, shell_word::quote_page_name, steps,
 };
-use djdns_base::time::Timestamp;
+use djdns_base::{
+    time::Timestamp,
+    util::message::{message, step},
+};
 use djdns_client::{
     AddMachineOptions, ClientError, MemberMachine, MemberMachines, QuestionKind,
     RemoveMachineOptions, Result,
@@ -126,14 +129,14 @@ impl OldMachineAnswer {
         match self {
             OldMachineAnswer::Gone => {
                 context.confirm_old_machine_gone()?;
-                context.show_note(copied_home::REPLACED_OLD_MACHINE_NOTE);
+                context.show_note(copied_home::describe_replaced_machine());
             }
             OldMachineAnswer::Stays => {
                 let program = env::current_exe().map_err(ClientError::refused)?;
                 for list in context.become_additional_machine(&program)? {
                     context.show_note(text::describe_added_machine(&list));
                 }
-                context.show_note(copied_home::ADDITIONAL_MACHINE_NOTE);
+                context.show_note(copied_home::describe_additional_machine());
             }
         }
         Ok(())
@@ -163,14 +166,17 @@ impl MachinesCommand {
         if self.action.is_none()
             && let Err(error) = context.merge_machines(true)
         {
-            context.warn(format!("the settings of your machines are not merged yet\n{error}"));
+            context.warn(
+                message!("the settings of your machines are not merged yet").then(error.message()),
+            );
         }
         let lists = context.machines(club.as_deref(), key.as_deref())?;
         if lists.is_empty() && (club.is_some() || self.action.is_some()) {
             let club = club.as_deref().unwrap_or("any club");
-            return Err(ClientError::not_found(format!(
-                "no key on this machine is a member of {club}\nIf you are a member on another machine, run `djdns join INVITATION --recover`"
-            )));
+            return Err(ClientError::not_found(
+                message!("no key on this machine is a member of {club}")
+                    .step(steps::recover_key("If you are a member on another machine, run ")),
+            ));
         }
         let lists = match self.action {
             None if context.json => lists,
@@ -338,15 +344,16 @@ fn remove(
     let mut named =
         all().filter(|machine| is_same_name(&machine.name, &normalize_typed_name(name)));
     let Some(node) = named.next().map(|machine| machine.node) else {
-        return Err(ClientError::not_found(format!(
-            "you have no machine called `{}`\n`djdns machines` lists your machines",
-            sanitize(name)
-        )));
+        return Err(ClientError::not_found(
+            message!("you have no machine called `{}`", sanitize(name))
+                .step(step!(["djdns machines"] " lists your machines")),
+        ));
     };
     if named.any(|machine| machine.node != node) {
-        return Err(ClientError::invalid(format!(
-            "several of your machines are called {name}\nAdd the name of the club to the command"
-        )));
+        return Err(ClientError::invalid(
+            message!("several of your machines are called {name}")
+                .step("Add the name of the club to the command"),
+        ));
     }
     let mut changed: Vec<MemberMachines> = Vec::new();
     for list in lists.iter().filter(|list| list.machines.iter().any(|machine| machine.node == node))
@@ -394,9 +401,9 @@ pub(super) fn replace_lost_machines(context: &mut CommandContext) {
 /// Merges the settings of the user's machines after a command, or says that this needs the passphrase.
 pub(super) fn merge_machine_settings(context: &mut CommandContext) {
     for page in context.merge_machines_silently() {
-        context.show_hint(format!(
-            "{}\nRun `djdns machines` to keep the changes of both",
-            text::describe_unmerged_settings(&page)
-        ));
+        context.show_hint(
+            message!("{}", text::describe_unmerged_settings(&page))
+                .step(step!("Run " ["djdns machines"] " to keep the changes of both")),
+        );
     }
 }

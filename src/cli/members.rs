@@ -6,6 +6,7 @@ use djdns_api::text::{display_domain, shell_word::quote_page_name, truncate_with
 use djdns_base::{
     key::Signature,
     util::{
+        message::{Message, message, step},
         plural::{join_displayed, to_strings},
         text_file,
     },
@@ -64,7 +65,7 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
     let limit = InputLimit {
         bytes: LIST_FILE_BYTES_MAX,
         of: "a list of people",
-        remedy: "Write one person on each line",
+        remedy: || step!("Write one person on each line"),
     };
     let bytes = input::read(file, limit)?;
     let text = text_file::read(&bytes).map_err(|error| {
@@ -82,7 +83,7 @@ fn read_lines(file: &Path) -> Result<Vec<(usize, String)>> {
 
     if lines.is_empty() {
         return Err(ClientError::invalid(
-            "the list of people is empty\nWrite one person on each line",
+            message!("the list of people is empty").step("Write one person on each line"),
         ));
     }
     Ok(lines)
@@ -96,11 +97,12 @@ pub(crate) fn read_newcomers(
     let mut people = Vec::new();
 
     for (number, line) in read_lines(file)? {
-        let at_line = |cause: String| {
-            ClientError::invalid(format!("line {number} of the list is not valid\n{cause}"))
+        let at_line = |cause: Message| {
+            ClientError::invalid(message!("line {number} of the list is not valid").then(cause))
         };
-        let (key, power, acceptance) = parse_newcomer(&line).map_err(at_line)?;
-        let key = KeyRef::from(key).resolve(context).map_err(|error| at_line(error.to_string()))?;
+        let (key, power, acceptance) =
+            parse_newcomer(&line).map_err(|cause| at_line(Message::new(cause)))?;
+        let key = KeyRef::from(key).resolve(context).map_err(|error| at_line(error.message()))?;
         people.push(NewParticipant { key: key.raw(), power, acceptance });
     }
 
@@ -170,10 +172,9 @@ pub(crate) fn print_proposal_details(
     }
 
     if needs_votes {
-        context.show_note(format!(
-            "the other members approve all of this with `djdns vote {} {}`",
-            quote_page_name(page),
-            join_displayed(ids.iter().map(Id::short), " ")
+        context.show_note(step!(
+            "the other members approve all of this with "
+            ["djdns vote {} {}", quote_page_name(page), join_displayed(ids.iter().map(Id::short), " ")]
         ));
     }
     Ok(())
@@ -199,10 +200,12 @@ pub(crate) fn finish_admissions(context: &mut CommandContext, reminds: bool) {
     };
 
     for page in left.iter().filter(|_| reminds) {
-        context.show_note(format!(
-            "note: you were admitted to {0}\n\
-             Run `djdns host {0}`, so that this machine makes its changes final for you",
-            quote_page_name(page)
+        context.show_note(message!("note: you were admitted to {}", quote_page_name(page)).step(
+            step!(
+                "Run "
+                ["djdns host {}", quote_page_name(page)]
+                ", so that this machine makes its changes final for you"
+            ),
         ));
     }
 }

@@ -4,6 +4,7 @@ use std::env;
 
 use crate::json::contract::prints;
 use clap::Args;
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, Result};
 use djdns_console::assets::ICON;
 use djdns_os::{desktop, menu, platform::Platform};
@@ -41,9 +42,10 @@ impl MenuCommand {
         let program = env::current_exe().map_err(ClientError::refused)?;
         if !self.off {
             let file = menu::add(&program, ICON).map_err(|error| {
-                ClientError::refused(format!(
-                    "cannot add djdns to the menu of programs: {error}\n`djdns open` opens the console too"
-                ))
+                ClientError::refused(
+                    message!("cannot add djdns to the menu of programs: {error}")
+                        .step(step!(["djdns open"] " opens the console too")),
+                )
             })?;
             context.show_note(format!("added djdns to the menu of programs ({})", file.display()));
         } else if let Some(file) = menu::entry(&program) {

@@ -2,11 +2,16 @@
 
 use std::{net::IpAddr, path::PathBuf};
 
-use crate::json::contract::prints;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{json::contract::prints, propose::batch::ProposedBatchJson};
 use clap::{Args, Subcommand};
 use djdns_api::text::display_domain;
-use djdns_base::{id::Id, util::sort::CompactSort};
+use djdns_base::{
+    id::Id,
+    util::{
+        message::{message, step},
+        sort::CompactSort,
+    },
+};
 use djdns_client::{
     ApplyOptions, ClientError, ListedName, LocalOptions, NameList, NamesOptions, ProposeOptions,
     Result,
@@ -197,7 +202,8 @@ impl NamesCommand {
     fn run_local(self, context: &mut CommandContext) -> Result<()> {
         if self.page.is_some() {
             return Err(ClientError::invalid(
-                "local names are in no page, so --local takes no PAGE\nTo search them, use --find",
+                message!("local names are in no page, so --local takes no PAGE")
+                    .step(step!("To search them, use " {"--find"})),
             ));
         }
 
@@ -207,8 +213,8 @@ impl NamesCommand {
                 local_names::list(context, &options.limit(NAMES_PER_PAGE_MAX))
             }
             Some(NamesSubcommand::Rename { .. }) => Err(ClientError::invalid(
-                "only the names of a page can be renamed\n\
-                 Run `djdns set NEW VALUE --local`, and then `djdns delete OLD --local`",
+                message!("only the names of a page can be renamed")
+                    .step(step!("Run " ["djdns set NEW VALUE --local"] ", and then " ["djdns delete OLD --local"])),
             )),
             Some(NamesSubcommand::Import { file, dry_run, yes: _, prune, ending, casting }) => {
                 local_names::refuse_proposer_options(&casting)?;
@@ -237,17 +243,26 @@ impl NamesCommand {
 fn advise_request(error: ClientError, request: &str) -> ClientError {
     let ClientError::NotParticipant { key, page, command_page } = &error else { return error };
 
-    ClientError::refused(format!(
-        "{key} is not a member of {}, and so can only request changes\n\
-         To ask the members: `djdns request {command_page} {request}`",
-        display_domain(page)
-    ))
+    ClientError::refused(
+        message!(
+            "{key} is not a member of {}, and so can only request changes",
+            display_domain(page)
+        )
+        .step(step!("To ask the members: "["djdns request {command_page} {request}"])),
+    )
 }
 
 fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Result<()> {
     let pages = page.map_or_else(|| context.own_page_ids(), |page| Ok(vec![page]))?;
     if pages.is_empty() {
-        context.show_note("you have no names of your own yet. To begin: `djdns found mylab --alone`. For the demonstration: `djdns names ff.ct`\nFor the local names of this machine: `djdns names --local`");
+        context.show_note(
+            message!("you have no names of your own yet")
+                .step(step!("To begin: "["djdns found mylab --alone"]))
+                .joined(". ")
+                .step(step!("For the demonstration: "["djdns names ff.ct"]))
+                .joined(". ")
+                .step(step!("For the local names of this machine: "["djdns names --local"])),
+        );
     }
 
     let mut out = String::new();
@@ -260,10 +275,11 @@ fn list(context: &mut CommandContext, page: Option<String>, find: &str) -> Resul
             let names = names.iter().map(ListedNameJson::from).collect();
             reports.push(NameListJson { page: origin, page_id, names, more });
         } else if names.is_empty() && find.is_empty() {
-            context.show_note(format!(
-                "{0} has no names yet. To add a name: `djdns set NAME.{0} ADDRESS`",
-                display_domain(&origin)
-            ));
+            context.show_note(
+                message!("{} has no names yet", display_domain(&origin))
+                    .step(step!("To add a name: " ["djdns set NAME.{} ADDRESS", display_domain(&origin)]))
+                    .joined(". "),
+            );
         } else if names.is_empty() {
             context.show_note(format!("no name of {} has `{find}`", display_domain(&origin)));
         } else {

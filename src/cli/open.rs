@@ -5,6 +5,7 @@ use std::{net::Ipv4Addr, sync::Arc};
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::problem::BindFailure;
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, Result, parse, secrets::SecretKind};
 use djdns_console::server::ConsoleSite;
 use djdns_http::{Admits, Http, RunningServer};
@@ -105,11 +106,11 @@ impl OpenCommand {
 
         Http::bind(address).map_err(|error| {
             ClientError::refused(match self.port {
-                Some(_) => format!(
-                    "the console cannot listen: {}\nChoose another port with --port",
-                    BindFailure::for_tcp(address, &error)
-                ),
-                None => format!("the console cannot listen on 127.0.0.1: {error}"),
+                Some(_) => {
+                    message!("the console cannot listen: {}", BindFailure::for_tcp(address, &error))
+                        .step(step!("Choose another port with " {"--port"}))
+                }
+                None => message!("the console cannot listen on 127.0.0.1: {error}"),
             })
         })
     }
@@ -158,7 +159,8 @@ impl OpenCommand {
             }
             if self.needs_browser {
                 return Err(ClientError::refused(
-                    "no browser could be started\nInstall xdg-utils and a browser, or run `djdns open` in a terminal",
+                    message!("no browser could be started")
+                        .step(step!("Install xdg-utils and a browser, or run " ["djdns open"] " in a terminal")),
                 ));
             }
             context.show_note(

@@ -58,9 +58,10 @@ impl PortalCommand {
             return output::print_json(&mode.map_or_default(portal_mode_to_json));
         }
         match mode {
-            Some(mode) => {
-                output::print(&format!("{}\n", PublicNamesProblem::PortalMode(mode).advice()))
-            }
+            Some(mode) => output::print(&format!(
+                "{}\n",
+                output::format_message(&PublicNamesProblem::PortalMode(mode).message())
+            )),
             None => output::print(&format!("{PORTAL_MODE_IS_OFF}\n")),
         }
     }

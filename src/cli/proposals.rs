@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
-use crate::proposals::single::SingleListing;
+use crate::{
+    json::{contract::prints, petitions::PetitionJson},
+    proposals::single::SingleListing,
+};
 use clap::Args;
 use djdns_api::{
     change::{DiffLine, OperationSubject},
@@ -22,6 +23,7 @@ use djdns_base::{
     key::PublicKey,
     time::left,
     util::{
+        message::{message, step},
         people::{DisplayNames, DisplayWithNames},
         plural::{format_count, format_percent},
     },
@@ -406,19 +408,22 @@ pub(crate) fn warn_of_rivals(
         return;
     }
     let both = match operation.subject {
-        OperationSubject::Entry { .. } => format!(
-            "propose your change again when the other change is served, or propose a zone file with all changes: \
-             `djdns names {} import FILE`",
-            shell_quote(page)
-        ),
-        _ => "propose your change again when the other change is final".to_owned(),
+        OperationSubject::Entry { .. } => {
+            step!(
+                "propose your change again when the other change is served, or propose a zone file with all changes: "
+                ["djdns names {} import FILE", shell_quote(page)]
+            )
+        }
+        _ => step!("propose your change again when the other change is final"),
     };
-    let line = format!(
-        "warning: {} an open change already: {}\nOnly one of the changes can become final\nTo have both, {both}",
+    let line = message!(
+        "warning: {} an open change already: {}",
         format_rival_subject(operation.subject.owner(), page),
-        rivals.join(", "),
-    );
-    context.show_note(sanitize(&line));
+        rivals.join(", ")
+    )
+    .cause("Only one of the changes can become final")
+    .step(step!("To have both, ").and(both));
+    context.show_note(line);
 }
 
 /// The subject of [`warn_of_rivals`], with its verb.

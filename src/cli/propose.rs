@@ -5,9 +5,9 @@ use std::{
     path::PathBuf,
 };
 
-use crate::json::contract::prints;
-use crate::members::MemberProposalsJson;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{
+    json::contract::prints, members::MemberProposalsJson, propose::batch::ProposedBatchJson,
+};
 use clap::{Args, Subcommand};
 use djdns_api::{
     change::{DiffLine, SiteChange},
@@ -17,7 +17,10 @@ use djdns_api::{
 };
 use djdns_base::{
     key::Signature,
-    util::people::{DisplayNames, DisplayWithNames},
+    util::{
+        message::{message, step},
+        people::{DisplayNames, DisplayWithNames},
+    },
 };
 use djdns_client::{
     Change, ClientError, KeyRef, Proposal, ProposalState, ProposeOptions, Result, Reverted,
@@ -273,12 +276,18 @@ impl ProposeCommand {
                 }
             }
             (Some(_), Some(_)) => Err(ClientError::invalid(
-                "--from-request proposes exactly what the request asks for. Do not name another change",
+                message!("--from-request proposes exactly what the request asks for")
+                    .step("Do not name another change")
+                    .joined(". "),
             )),
             (None, None) => Err(ClientError::invalid(
-                "the change to propose is missing\n\
-                 Use link, relink, unlink, revert, participant, params, or --from-request ID\n\
-                 To change names, see `djdns set --help`",
+                message!("the change to propose is missing")
+                    .step(step!(
+                        "Use link, relink, unlink, revert, participant, params, or "
+                        {"--from-request"}
+                        " ID"
+                    ))
+                    .step(step!("To change names, see "["djdns set --help"])),
             )),
         }
     }

@@ -3,6 +3,7 @@
 //! Scanners need dark squares on a light ground with a quiet zone of four squares (ISO/IEC 18004). So on
 //! a terminal both colours are set explicitly. A pipe gets no colours: print on paper is dark anyway.
 
+use djdns_base::util::message::message;
 use djdns_client::{ClientError, Result};
 use qrcode::{EcLevel, QrCode, render::unicode::Dense1x2};
 
@@ -33,11 +34,14 @@ pub fn draw(text: &str, style: TerminalStyle) -> Result<String> {
             return Ok(render_lines(&code, style));
         }
     }
-    Err(ClientError::refused(format!(
-        "the QR code takes {columns} columns, and this terminal has {}. Make the window wider or the font \
-         smaller",
-        style.width.unwrap_or_default()
-    )))
+    Err(ClientError::refused(
+        message!(
+            "the QR code takes {columns} columns, and this terminal has {}",
+            style.width.unwrap_or_default()
+        )
+        .step("Make the window wider or the font smaller")
+        .joined(". "),
+    ))
 }
 
 fn render_lines(code: &QrCode, style: TerminalStyle) -> String {

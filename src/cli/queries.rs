@@ -9,7 +9,10 @@ use clap::{
 use djdns_api::queries::{
     LoggedQuery, NameCount, QueryFilter, QueryList, QueryOutcome, QueryPosition, TopQueries,
 };
-use djdns_base::util::plural::singular_or_plural;
+use djdns_base::util::{
+    message::{message, step},
+    plural::singular_or_plural,
+};
 use djdns_client::{
     ErrorKind, Result,
     local_time::{format_local_time, format_local_timestamp},
@@ -114,9 +117,11 @@ impl QueriesCommand {
             context.show_note("no query in the log matches");
         } else if matching > queries.len() as u64 {
             let shown = queries.len();
-            context.show_hint(format!(
-                "these are the newest {shown} of {matching}: --limit shows more"
-            ));
+            context.show_hint(
+                message!("these are the newest {shown} of {matching}")
+                    .step(step!({"--limit"} " shows more"))
+                    .joined(": "),
+            );
         }
         Ok(())
     }

@@ -4,15 +4,17 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
-use crate::json::contract::prints;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{json::contract::prints, propose::batch::ProposedBatchJson};
 use clap::{Args, Subcommand};
 use djdns_api::{
     draft::PageSelector,
     petition::PetitionOrigin,
     text::{display_domain, display_page_name},
 };
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{message, step},
+};
 use djdns_client::{
     Change, ClientError, NewRecord, Petition, RequestOptions, Result, demo_names,
     petition::{
@@ -262,10 +264,12 @@ impl RecordArgs {
     /// The record. On a command line, data that looks like an option is probably a misplaced option, and is refused.
     fn into_record(self) -> Result<NewRecord> {
         if let Some(option) = self.rdata.iter().find(|word| is_long_option(word)) {
-            return Err(ClientError::invalid(format!(
-                "`{option}` looks like an option, but here it would be record data\n\
-                 Put options before `--`. To use it as text, write '\"{option}\"'"
-            )));
+            return Err(ClientError::invalid(
+                message!("`{option}` looks like an option, but here it would be record data")
+                    .step(step!("Put options before "["--"]))
+                    .step(format!("To use it as text, write '\"{option}\"'"))
+                    .joined(". "),
+            ));
         }
         Ok(NewRecord { ttl: self.ttl, ..read_record(self.owner, self.rtype, self.rdata) })
     }
@@ -420,12 +424,16 @@ impl RequestCommand {
             (Some(page), RequestSubcommand::GiveUp { name, message }) => {
                 send(context, &page, RequestedChange::Owner { name, heir: None }, author, message)
             }
-            (None, _) => {
-                Err(ClientError::invalid("the page is missing. Write `djdns request PAGE set …`"))
-            }
-            (Some(page), _) => Err(ClientError::invalid(format!(
-                "this command needs only the request's id. Remove the page `{page}`"
-            ))),
+            (None, _) => Err(ClientError::invalid(
+                message!("the page is missing")
+                    .step(step!("Write "["djdns request PAGE set …"]))
+                    .joined(". "),
+            )),
+            (Some(page), _) => Err(ClientError::invalid(
+                message!("this command needs only the request's id")
+                    .step(format!("Remove the page `{page}`"))
+                    .joined(". "),
+            )),
         }
     }
 }
@@ -479,7 +487,11 @@ pub(super) fn show_sent(context: &mut CommandContext, report: &Petition) -> Resu
         }
         _ => format!("It waits for the participants of {page}, for 14 days at most"),
     };
-    context.show_note(format!("you asked to {change}\n{awaits}\nSee `djdns request status {id}`"));
+    context.show_note(
+        message!("you asked to {change}")
+            .cause(awaits)
+            .step(step!("See "["djdns request status {id}"])),
+    );
     Ok(())
 }
 
@@ -491,7 +503,9 @@ fn show_own_requests(context: &mut CommandContext) -> Result<()> {
     }
     if own.is_empty() {
         context.show_note(
-            "no request was made on this machine. Request a name with `djdns request PAGE set …`",
+            message!("no request was made on this machine")
+                .step(step!("Request a name with "["djdns request PAGE set …"]))
+                .joined(". "),
         );
         return Ok(());
     }

@@ -7,9 +7,12 @@ use clap::Args;
 use djdns_api::{
     failure::Failure,
     lookup::{AnswerNote, AnswerOrigin, AnswerRecord, ForwardTrace, LookupPathPage, LookupResult},
-    text::answer_source,
+    text::{answer_source, steps},
 };
-use djdns_base::util::plural::format_padded_percent;
+use djdns_base::util::{
+    message::{Message, message, step},
+    plural::format_padded_percent,
+};
 use djdns_client::{ClientError, ResponseCode, Result};
 use djdns_page::{name::Name, outside_use::allows_https, record::RecordType};
 
@@ -93,10 +96,11 @@ pub(super) fn build_question(
     });
     let Some(reverse) = reverse else { return (name, rtype) };
 
-    context.show_note(format!(
-        "this looks up the reverse name. For your names that lead to the address: `djdns names --find {}`",
-        name.to_host()
-    ));
+    context.show_note(
+        message!("this looks up the reverse name")
+            .step(step!("For your names that lead to the address: " ["djdns names --find {}", name.to_host()]))
+            .joined(". "),
+    );
     (reverse, RecordType::PTR)
 }
 
@@ -233,9 +237,10 @@ fn check_response_code(context: &CommandContext, resolution: &LookupResult) -> R
         _ => {
             let message = format!("{name} cannot be resolved ({code}){notes}");
             Err(match resolution.forwarded {
-                Some(ForwardTrace { origin: AnswerOrigin::Failed, .. }) => {
-                    Failure::unreachable(message + ". See `djdns status`").into()
-                }
+                Some(ForwardTrace { origin: AnswerOrigin::Failed, .. }) => Failure::unreachable(
+                    Message::new(message).step(steps::see_status()).joined(". "),
+                )
+                .into(),
                 _ => ClientError::refused(message),
             })
         }

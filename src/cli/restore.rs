@@ -7,6 +7,8 @@ use std::{
 
 use crate::json::contract::prints;
 use clap::Args;
+use djdns_api::text::steps;
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, RestoreOptions, Result, keys::code};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -72,9 +74,11 @@ impl RestoreCommand {
     pub(crate) fn run(mut self, context: &mut CommandContext) -> Result<()> {
         if !self.file.exists() && code::parse_recovery_code(&self.file.to_string_lossy()).is_ok() {
             return Err(ClientError::refused(
-                "this is a recovery code, but `djdns restore` needs a backup file\n\
-                 Remove this command from your shell's history\n\
-                 Run `djdns join INVITATION --recover`, which asks for the code. Any member prints an invitation with `djdns invite`",
+                message!("this is a recovery code, but a restore needs a backup file")
+                    .step("Remove this command from your shell's history")
+                    .step(steps::recover_key("Run ").and(", which asks for the code"))
+                    .step(step!("Any member prints an invitation with "["djdns invite"]))
+                    .joined(". "),
             ));
         }
 
@@ -83,7 +87,9 @@ impl RestoreCommand {
         let restored = if self.file.as_os_str() == "-" {
             if io::stdin().is_terminal() {
                 return Err(ClientError::invalid(
-                    "a backup cannot be read from a terminal. Give a file name",
+                    message!("a backup cannot be read from a terminal")
+                        .step("Give a file name")
+                        .joined(". "),
                 ));
             }
             context.restore_from(&self.file, &mut io::stdin().lock(), &options)?

@@ -1,12 +1,16 @@
 //! `djdns retry`: proposes a failed proposal again. Also such proposals in the JSON of other commands.
 
-use crate::json::contract::prints;
-use crate::json::proposals::ProposalJson;
-use crate::members::MemberProposalsJson;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{
+    json::{contract::prints, proposals::ProposalJson},
+    members::MemberProposalsJson,
+    propose::batch::ProposedBatchJson,
+};
 use clap::Args;
 use djdns_api::people::{ProposalSetback, ProposalWithSetback};
-use djdns_base::util::plural::to_strings;
+use djdns_base::util::{
+    message::{message, step},
+    plural::to_strings,
+};
 use djdns_client::{ClientError, Result, propose::retry::RetryOutcome, signing::KeyNames};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -50,25 +54,28 @@ impl RetryCommand {
             ([own], _) => own,
             ([], None) => return Err(ClientError::not_found("you have no failed proposal")),
             ([], Some(id)) => {
-                return Err(ClientError::not_found(format!(
-                    "you have no failed proposal {id}\n`djdns inbox` lists your failed proposals"
-                )));
+                return Err(ClientError::not_found(
+                    message!("you have no failed proposal {id}")
+                        .step(step!(["djdns inbox"] " lists your failed proposals")),
+                ));
             }
             _ => {
                 let known = KeyNames::load(context);
                 let cards = TerminalCardRenderer::new(&known, TerminalStyle::plain());
                 let list: String = failed.iter().map(|own| cards.render_setback(own)).collect();
-                return Err(ClientError::invalid(format!(
-                    "several of your proposals have failed\n{}",
-                    list.trim_end()
-                )));
+                return Err(ClientError::invalid(
+                    message!("several of your proposals have failed").cause(list.trim_end()),
+                ));
             }
         };
         if !own.is_retry_useful() {
-            context.warn(format!(
-                "{} is still open, so its rejections count, and no member is asked again\nA member who has rejected it can change her vote",
-                own.change.id.short()
-            ));
+            context.warn(
+                message!(
+                    "{} is still open, so its rejections count, and no member is asked again",
+                    own.change.id.short()
+                )
+                .cause("A member who has rejected it can change her vote"),
+            );
         }
         match context.retry_proposal(own, self.author.as_deref(), self.yes)? {
             RetryOutcome::Operation(operation) => {

@@ -5,7 +5,13 @@ use djdns_api::{
     seats::DepartureForecast,
     text::{member_batch, seats as text, shell_word::quote_page_name},
 };
-use djdns_base::{key::PublicKey, util::plural::to_strings};
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        message::{message, step},
+        plural::to_strings,
+    },
+};
 use djdns_client::{
     ClientError, DelegateOptions, JoinRequest, ProposeOptions, QuestionKind, Result, TrustedPage,
     propose::batch_size::PruningPlan,
@@ -64,12 +70,18 @@ pub(super) fn save_loan_choice(
     match (choice, request) {
         (None, _) => {}
         (Some(choice), Some(_)) => {
-            context.show_note(format!("{}\n{}", text::describe_planned_loan(&choice.delegate), text::SEAT_EXPLANATION));
+            context.show_note(format!(
+                "{}\n{}",
+                text::describe_planned_loan(&choice.delegate),
+                text::SEAT_EXPLANATION
+            ));
         }
-        (Some(_), None) => context.warn(format!(
-            "--lend-to counts only with a request to join\nA member lends with `djdns delegate {} --to NAME --seat`",
-            quote_page_name(&trusted.name)
-        )),
+        (Some(_), None) => {
+            context.warn(message!("--lend-to counts only with a request to join").step(step!(
+                           "A member lends with "
+                           ["djdns delegate {} --to NAME --seat", quote_page_name(&trusted.name)]
+            )));
+        }
     }
     Ok(())
 }
@@ -95,13 +107,13 @@ pub(super) fn confirm_departure(
     yes: bool,
 ) -> Result<bool> {
     let Some(departure) = departure else { return Ok(true) };
-    let advice = text::describe_departure(departure, KeyNames::load(context).people());
+    let preview = text::describe_departure(departure, KeyNames::load(context).people());
     let has_vanished = !departure.vanished.is_empty();
 
     if has_vanished
         && !yes
         && context.may_ask(QuestionKind::Dialogue)
-        && context.confirm(&format!("{advice}\nPropose to remove them first?"))?
+        && context.confirm(&format!("{}\nPropose to remove them first?", preview.to_text()))?
     {
         let pruning = context.plan_pruning(page, key, &departure.members)?;
         if let Some(PruningPlan { members, size }) = &pruning
@@ -117,10 +129,12 @@ pub(super) fn confirm_departure(
         return Ok(false);
     }
 
-    let command =
-        format!("To propose that: `djdns people {} prune`", quote_page_name(&departure.page));
-    let preview = advice.then(if has_vanished { &command } else { "" });
-    context.confirm_departure(Some(preview.to_string()), yes || departure.is_harmless())?;
+    let prune = has_vanished.then(|| {
+        step!(
+            "To propose that: " ["djdns people {} prune", quote_page_name(&departure.page)]
+        )
+    });
+    context.confirm_departure(Some(preview.step(prune)), yes || departure.is_harmless())?;
     Ok(true)
 }
 
@@ -168,7 +182,7 @@ fn propose_removing_vanished(
     let summary =
         member_batch::removals_proposed(members, size.open, KeyNames::load(context).people());
     if members.is_empty() {
-        size.waiting.iter().for_each(|waiting| context.report_omission(waiting.clone()));
+        size.waiting.iter().for_each(|waiting| context.report_omission(waiting));
         return Ok(summary);
     }
 
@@ -182,7 +196,7 @@ fn propose_removing_vanished(
         members::print_proposal_details(context, page, &described)?;
     }
     if let Some(waiting) = &size.waiting {
-        context.report_omission(waiting.clone());
+        context.report_omission(waiting);
     }
     Ok(summary)
 }

@@ -11,7 +11,11 @@ use std::{
 
 use crate::json::contract::prints_no_json;
 use clap::Args;
-use djdns_api::{files::SERVICE_DATA_DIR, text::shell_word::shell_quote};
+use djdns_api::{
+    files::SERVICE_DATA_DIR,
+    text::{shell_word::shell_quote, steps},
+};
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     Client, ClientError, Options, Result, background,
     location::LocationSource,
@@ -155,12 +159,12 @@ fn data_dir(context: &CommandContext) -> Result<PathBuf> {
 fn check_no_daemon_running(data_dir: &Path) -> Result<()> {
     let Some(greeting) = greet_daemon_at(data_dir) else { return Ok(()) };
     let process = greeting.map_or_default(|daemon| format!(", process {}", daemon.process));
-    Err(ClientError::refused(format!(
-        "a daemon already runs for {}{process}\n\
-             `djdns status` shows its state. A second node needs \
-         another --data-dir",
-        data_dir.display()
-    )))
+    Err(ClientError::refused(
+        message!("a daemon already runs for {}{process}", data_dir.display())
+            .step(steps::status_shows("its state"))
+            .step(step!("A second node needs another " {"--data-dir"}))
+            .joined(". "),
+    ))
 }
 
 /// Waits for a data directory whose disk is not mounted yet. A service that failed at once would soon be given up.
@@ -180,29 +184,36 @@ fn start_in_background(context: &CommandContext, data_dir: &Path) -> Result<()> 
     command.args(env::args_os().skip(1).filter(|word| word != "--background"));
 
     let process = background::start_daemon(command, data_dir)?;
-    context
-        .show_note(format!("the daemon runs as process {process}. `djdns status` shows its state"));
+    context.show_note(
+        message!("the daemon runs as process {process}")
+            .step(steps::status_shows("its state"))
+            .joined(". "),
+    );
     Ok(())
 }
 
 /// Says what has become of the machine's names, if they came from the daemon that has stopped.
 fn warn_if_nameserver(context: &CommandContext) {
     let problem = context.data_dir().ok().and_then(|dir| context.find_machine_problem(&dir));
-    problem.into_iter().for_each(|problem| context.warn(problem));
+    problem.into_iter().for_each(|problem| context.warn_of_problem(&problem));
 }
 
 /// The context for a first node of the user beside the system's service. To serve is the one way to ask for such a node.
 fn context_for_user_node(context: &CommandContext) -> Result<CommandContext> {
     let service = context.data_dir()?;
     let own = context.own_data_dir()?;
-    context.warn(format!(
-        "this starts a separate node beside the system service, and your commands now mean that node\n\
-         The service's clubs stay in the service. To reach them, add `--data-dir {}`\n\
-         To go back for good, run `djdns serve --stop` and `mv {} {}`",
-        service.display(),
-        shell_quote(own.display()),
-        shell_quote(own.with_extension("old").display())
-    ));
+    context.warn(
+        message!("this starts a separate node beside the system service, and your commands now mean that node")
+            .cause("The service's clubs stay in the service")
+            .step(step!("To reach them, add " ["--data-dir {}", service.display()]))
+            .joined(". ")
+            .step(step!(
+                "To go back for good, run "
+                ["djdns serve --stop"]
+                " and "
+                ["mv {} {}", shell_quote(own.display()), shell_quote(own.with_extension("old").display())]
+            )),
+    );
 
     let config = context.options().config_file.clone();
     let global = GlobalOptions {
@@ -297,7 +308,7 @@ impl ServeCommand {
         if !is_login {
             return Err(refusal);
         }
-        context.show_note(refusal);
+        context.show_note(refusal.message());
         notify::report_ready("the system service serves this data directory");
         notify::flush();
         Ok(())

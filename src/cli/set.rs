@@ -2,10 +2,10 @@
 
 use std::net::IpAddr;
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
-use crate::json::proposals::ProposalJson;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{
+    json::{contract::prints, petitions::PetitionJson, proposals::ProposalJson},
+    propose::batch::ProposedBatchJson,
+};
 use clap::Args;
 use djdns_api::{
     draft::PageSelector,
@@ -15,6 +15,7 @@ use djdns_api::{
         shell_word::{quote_full_name, shell_quote},
     },
 };
+use djdns_base::util::message::{Message, message, step};
 use djdns_client::{
     ClientError, ErrorKind, LocalChanges, LocalOptions, ProposeOptions, Result, SetOptions,
     Submitted, participant,
@@ -36,8 +37,12 @@ use super::{
 
 mod removal;
 
-const ONE_NAME_HINT: &str =
-    "`djdns delete` takes one name, and then its values. Run it once for each name";
+fn suggest_one_name() -> Message {
+    Message::default()
+        .step(step!(["djdns delete"] " takes one name, and then its values"))
+        .step("Run it once for each name")
+        .joined(". ")
+}
 
 /// Make a name point to an address, or to another name.
 ///
@@ -169,7 +174,7 @@ impl DeleteCommand {
         let action = if may_be_mistake { EditAction::Delete } else { EditAction::DeleteIfPresent };
         let submitted = context.edit_records(&page, &owner, action, &value, &options);
         if submitted.is_err() && may_be_mistake {
-            context.show_hint(ONE_NAME_HINT);
+            context.show_hint(suggest_one_name());
         }
         print_submitted(context, &page.selector, submitted, NOTHING_TO_DELETE)
     }
@@ -191,7 +196,7 @@ fn delete_local_values(
     let action = if may_be_mistake { EditAction::Delete } else { EditAction::DeleteIfPresent };
     let result = djdns_client::local_names::edit(context, name, action, values, options);
     if result.is_err() && may_be_mistake {
-        context.show_hint(ONE_NAME_HINT);
+        context.show_hint(suggest_one_name());
     }
     result
 }
@@ -213,9 +218,9 @@ impl NameArgs {
     ) -> Result<(PageToChange, Owner)> {
         if self.dry_run {
             return Err(ClientError::invalid(
-                "--dry-run is only for local names here\n\
-                 To preview the changes of a zone file: `djdns names import FILE --dry-run`\n\
-                 To take a proposal back: `djdns undo`",
+                message!("--dry-run is only for local names here")
+                    .step(step!("To preview the changes of a zone file: " ["djdns names import FILE --dry-run"]))
+                    .step(step!("To take a proposal back: " ["djdns undo"])),
             ));
         }
         match &self.page {
@@ -229,9 +234,9 @@ impl NameArgs {
     }
 
     fn suggest_local(&self, context: &CommandContext) {
-        context.show_hint(format!(
-            "if {} is only for this machine and its DNS clients, add --local",
-            display_domain(&self.name.whole)
+        context.show_hint(step!(
+            ("if {} is only for this machine and its DNS clients, add ", display_domain(&self.name.whole))
+            {"--local"}
         ));
     }
 

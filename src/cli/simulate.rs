@@ -3,19 +3,19 @@
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::limits::TEXT_FILE_BYTES_MAX;
-use djdns_base::util::text_file;
+use djdns_base::util::{
+    message::{message, step},
+    text_file,
+};
 use djdns_client::{ClientError, Result, input::InputLimit, session::read_env_var};
 use djdns_config::paths;
 use djdns_daemon::handlers::problems::collect_sealing_problems;
-use djdns_simulation::Outcome;
-use djdns_simulation::laptops::LaptopSimReport;
-use djdns_simulation::scale::Report;
 use djdns_simulation::{
-    Crowd,
-    laptops::{PARTICIPANTS_MAX, PARTICIPANTS_MIN},
+    Crowd, Outcome,
+    laptops::{LaptopSimReport, PARTICIPANTS_MAX, PARTICIPANTS_MIN},
     life,
     life::{LifeOutcome, RareStateCounts},
-    scale::{NODES_MAX, NODES_MIN},
+    scale::{NODES_MAX, NODES_MIN, Report},
     scenario::{EMBEDDED, Scenario},
 };
 use schemars::JsonSchema;
@@ -152,7 +152,9 @@ impl SimulateCommand {
 
 fn check_outcome(outcome: &Outcome) -> Result<()> {
     let Some(failure) = &outcome.failure else { return Ok(()) };
-    Err(ClientError::refused(format!("{failure}. To repeat it: {}", outcome.again)))
+    Err(ClientError::refused(
+        message!("{failure}").step(format!("To repeat it: {}", outcome.again)).joined(". "),
+    ))
 }
 
 /// At how many heights these lives have reached each rare state.
@@ -173,7 +175,7 @@ fn parse_scenario(name: &str) -> Result<Scenario> {
     if !name.to_ascii_lowercase().ends_with(".toml") {
         return Scenario::embedded(name).map_err(ClientError::refused);
     }
-    let remedy = "Check that it is the right file";
+    let remedy = || step!("Check that it is the right file");
     let limit = InputLimit { bytes: TEXT_FILE_BYTES_MAX, of: "a scenario", remedy };
     let path = paths::resolve("".as_ref(), name.as_ref(), &read_env_var);
     let text = text_file::read(&input::read(&path, limit)?)

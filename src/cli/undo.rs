@@ -2,10 +2,10 @@
 
 use std::io::{self, IsTerminal};
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
+use crate::json::{contract::prints, petitions::PetitionJson};
 use clap::Args;
 use djdns_api::{draft::PageSelector, sentence::ChangeReview};
+use djdns_base::util::message::message;
 use djdns_client::{
     ClientError, Id, Petition, Result, Risk,
     proposal::NamedItem,
@@ -114,14 +114,16 @@ impl UndoCommand {
         let subject = if place.is_some() { undo.subject_by_id() } else { undo.subject() };
         let subject = subject.line(reader);
         if let Some(obstacle) = undo.obstacle(is_own).filter(|_| place.is_some()) {
-            return Err(ClientError::refused(format!("nothing was undone\n{subject}\n{obstacle}")));
+            return Err(ClientError::refused(
+                message!("nothing was undone").cause(subject).then(obstacle),
+            ));
         }
 
         let plan = undo.plan().line(reader);
         let Some(action) = undo.step.action() else {
-            let lines = ["nothing was undone".to_owned(), subject, plan];
-            let lines: Vec<String> = lines.into_iter().chain(undo.remedy()).collect();
-            return Err(ClientError::refused(lines.join("\n")));
+            let refusal =
+                message!("nothing was undone").cause(subject).cause(plan).step(undo.remedy());
+            return Err(ClientError::refused(refusal));
         };
 
         let card = TerminalCardRenderer::new(&people, TerminalStyle::plain())

@@ -4,13 +4,12 @@ use std::path::PathBuf;
 
 use crate::json::contract::prints;
 use clap::Args;
-use djdns_api::uninstall::UninstallReport;
 use djdns_api::{
     text::{
         shell_word::shell_quote,
         uninstall::{DATA_WARNING, KEYS_WARNING, LEAVE_FIRST_ADVICE, NEEDS_ADMIN_MESSAGE},
     },
-    uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind},
+    uninstall::{DeletionScope, Installation, InstalledItem, InstalledItemKind, UninstallReport},
 };
 use djdns_client::{Result, Risk, options::SystemOptions};
 
@@ -81,7 +80,9 @@ fn render_removal_plan(installation: &Installation, deleting: DeletionScope) -> 
     for item in kept {
         let option =
             if item.kind == InstalledItemKind::Keys { "--delete-keys" } else { "--delete-data" };
-        let remedy = item.remedy().unwrap_or_else(|| format!("To delete this too, add {option}"));
+        let remedy = item
+            .remedy()
+            .map_or_else(|| format!("To delete this too, add {option}"), |step| step.to_text());
         lines.push(format!("  {}\n    {remedy}", item.to_line()));
     }
     for (kind, warning) in

@@ -2,16 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
-use crate::propose::batch::ProposedBatchJson;
+use crate::{
+    json::{contract::prints, petitions::PetitionJson},
+    propose::batch::ProposedBatchJson,
+};
 use clap::{ArgGroup, Args};
 use djdns_api::{
     draft::PageSelector,
     text::{review::standing, shell_word::quote_page_name, truncate_with_length},
     vote::{NameScope, TallyOverview},
 };
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{message, step},
+    sort::CompactSort,
+};
 use djdns_client::{
     ClientError, ErrorKind, Petition, PetitionState, Result, SignOptions, Tally, input::InputLimit,
     proposal::NamedItem, signing::KeyNames, vote::VoteMode,
@@ -102,7 +106,11 @@ impl VoteCommand {
         if self.operations.is_empty() {
             let listed = ProposalsCommand::for_open_proposals(self.page).run(context);
             if listed.as_ref().is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-                context.show_hint("the page's name comes first: `djdns vote PAGE PROPOSAL`");
+                context.show_hint(
+                    message!("the page's name comes first")
+                        .step(step!(["djdns vote PAGE PROPOSAL"]))
+                        .joined(": "),
+                );
             }
             listed?;
             return Err(ClientError::invalid("name the proposal to vote on, by its id"));
@@ -180,11 +188,13 @@ fn decide_requests(
 ) -> Result<()> {
     let ([request], []) = (waiting, others) else {
         let page = quote_page_name(&waiting[0].page);
-        return Err(ClientError::invalid(format!(
-            "`{}` is a request that waits, and has to be the only id
-To decide several: `djdns requests {page} ID... --approve`",
-            waiting[0].id.short()
-        )));
+        return Err(ClientError::invalid(
+            message!(
+                "`{}` is a request that waits, and has to be the only id",
+                waiting[0].id.short()
+            )
+            .step(step!("To decide several: "["djdns requests {page} ID... --approve"])),
+        ));
     };
 
     let (page, id) = (request.page_id.to_string(), request.id.to_string());
@@ -271,7 +281,7 @@ fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
     let limit = InputLimit {
         bytes: VOTE_INPUT_BYTES_MAX,
         of: "a list of operation ids",
-        remedy: "Give only the ids, separated by spaces or line breaks",
+        remedy: || step!("Give only the ids, separated by spaces or line breaks"),
     };
     let mut prefixes = Vec::new();
     let mut add = |word: &str| {
@@ -285,10 +295,12 @@ fn read_id_prefixes(typed: Vec<String>) -> Result<Vec<String>> {
         match word.as_str() {
             "-" => input::read_stdin_text(limit)?.split_whitespace().try_for_each(&mut add)?,
             word if ["yes", "no"].contains(&word.to_ascii_lowercase().as_str()) => {
-                return Err(ClientError::invalid(format!(
-                    "`{word}` is not an id\n\
-                     To approve: `djdns vote PAGE PROPOSAL`. To reject: `djdns vote PAGE PROPOSAL --reject`"
-                )));
+                return Err(ClientError::invalid(
+                    message!("`{word}` is not an id")
+                        .step(step!("To approve: "["djdns vote PAGE PROPOSAL"]))
+                        .step(step!("To reject: "["djdns vote PAGE PROPOSAL --reject"]))
+                        .joined(". "),
+                ));
             }
             word => add(word)?,
         }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use djdns_base::limits::MIB;
+use djdns_base::{limits::MIB, util::message::step};
 use djdns_client::{
     Client, Result,
     input::InputLimit,
@@ -28,7 +28,7 @@ pub(crate) fn read_for_request(client: &Client, file: &Path) -> Result<ZoneFile>
     let limit = InputLimit {
         bytes: REQUEST_FILE_BYTES_MAX.min(FILE_SIZE_LIMIT.bytes),
         of: "the zone file of a request",
-        remedy: "Leave out the names that do not change, and do without --whole",
+        remedy: || step!("Leave out the names that do not change, and do without " {"--whole"}),
     };
     read_up_to(client, file, limit)
 }

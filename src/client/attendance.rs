@@ -221,9 +221,9 @@ impl<'k> AttendanceBuilder<'k> {
         }
 
         Ok(PageAttendance {
-            founding: info
-                .founding_progress()
-                .map(|progress| founding_notice(&progress, is_ending, self.known.people())),
+            founding: info.founding_progress().map(|progress| {
+                founding_notice(&progress, is_ending, self.known.people()).to_text()
+            }),
             seats: djdns_api::text::seats::status_lines(&seats, self.known.people()),
             name: info.summary.name.clone(),
             id: info.summary.page_id,

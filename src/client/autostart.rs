@@ -7,7 +7,8 @@ use std::{
     time::Duration,
 };
 
-use djdns_api::text::{settings_file::late_disk_advice, shell_word::shell_quote};
+use djdns_api::text::{settings_file::suggest_waiting_for_disk, shell_word::shell_quote};
+use djdns_base::util::message::{message, step};
 use djdns_os::{
     autostart,
     autostart::{AutostartEntry, AutostartProgram, RequiredLogin, StartOutcome},
@@ -66,14 +67,16 @@ impl Client {
             background::start_daemon(command, &location.data_dir)?;
         }
         if let StartOutcome::Failed { cause } = &entry.start {
-            self.warn(format!("the daemon runs, but it may not start at the next login\n{cause}"));
+            self.warn(
+                message!("the daemon runs, but it may not start at the next login").cause(cause),
+            );
         }
 
         // Only the configured directory is remembered.
         let is_configured =
             self.data_dir_marker().is_some_and(|marker| marker.is_for_dir(&location.data_dir));
         if location.source == LocationSource::Option && !is_configured {
-            self.show_hint(late_disk_advice(&to_absolute_path(&location.data_dir)?));
+            self.show_hint(suggest_waiting_for_disk(&to_absolute_path(&location.data_dir)?));
         }
 
         Ok(StartedDaemon { file: entry.file, disable_command: entry.disable_command })
@@ -137,14 +140,16 @@ impl Client {
 
         let entry = self.start_login_watcher(&self.watcher_command(program)?)?;
         match entry.condition {
-            Some(RequiredLogin::Login { user }) => self.warn(format!(
-                "systemd starts djdns only when {user} logs in, and `su` and `sudo` are no login\n\
-                 To start djdns at boot, run `sudo loginctl enable-linger {}`",
-                shell_quote(&user)
-            )),
+            Some(RequiredLogin::Login { user }) => self.warn(
+                message!("systemd starts djdns only when {user} logs in, and `su` and `sudo` are no login")
+                    .step(step!(
+                        "To start djdns at boot, run "
+                        ["sudo loginctl enable-linger {}", shell_quote(&user)]
+                    )),
+            ),
             Some(RequiredLogin::Desktop) => self.warn(
-                "djdns starts only at a login to a desktop, because no systemd runs for this account\n\
-                 On a machine without a desktop, let its init system start the daemon",
+                message!("djdns starts only at a login to a desktop, because no systemd runs for this account")
+                    .step("On a machine without a desktop, let its init system start the daemon"),
             ),
             None => {}
         }
@@ -285,7 +290,7 @@ impl Client {
 }
 
 fn login_setup_error(cause: impl Display) -> ClientError {
-    ClientError::refused(format!("cannot set up the start at login\nCause: {cause}"))
+    ClientError::refused(message!("cannot set up the start at login"; "Cause: {cause}"))
 }
 
 /// Why the daemon's launch agent on macOS has failed, if it has.

@@ -1,7 +1,6 @@
 //! Starts a daemon that outlives this process, and learns why it fails.
 
 use std::{
-    fmt::Display,
     io::Read,
     path::Path,
     process::{Command, Stdio},
@@ -9,6 +8,7 @@ use std::{
 };
 
 use djdns_api::{control::calls, error::action::ActionError};
+use djdns_base::util::message::ToMessage;
 use djdns_os::clock;
 
 use super::{
@@ -19,8 +19,8 @@ use super::{
 /// Bytes of the daemon's standard error that are kept (choice: far more than a start writes).
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
 
-pub(super) fn start_failed_error(cause: impl Display) -> ClientError {
-    ActionError::DaemonNotStarted { cause: cause.to_string() }.into()
+pub(super) fn start_failed_error(cause: impl ToMessage) -> ClientError {
+    ActionError::DaemonNotStarted { cause: cause.to_message() }.into()
 }
 
 /// Runs the command of a daemon, waits until that responds, and returns the id of its process.

@@ -22,7 +22,14 @@ use djdns_api::{
     text::{missing_key, user_files::describe_damaged_file},
     user_files::UserFile,
 };
-use djdns_base::{id::Id, key::PublicKey, util::plural::format_count};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{
+        message::{Message, message},
+        plural::format_count,
+    },
+};
 use djdns_config::file;
 use djdns_datadir::backup::{
     BackupSource, FileContents, OpenFile, ReadError, Scope, list_replaced_nodes,
@@ -146,7 +153,7 @@ impl Client {
 struct BackupSummary {
     contents: BackupContents,
     /// Notes about further contents, and about files that are left out, damaged or missing.
-    notes: Vec<String>,
+    notes: Vec<Message>,
     is_damaged: bool,
     /// The identity keys in the backup.
     keys: Vec<PublicKey>,
@@ -251,8 +258,8 @@ impl BackupSelection {
         let also = (!also.is_empty()).then(|| format!("the backup also has: {}", also.join("; ")));
         let left_out = format!("the backup leaves out: {}", left_out.join("; "));
         damage.dedup();
-        let warnings = damage.iter().map(|damage| format!("warning: {damage}"));
-        let notes = also.into_iter().chain([left_out]).chain(warnings).collect();
+        let warnings = damage.iter().map(|damage| message!("warning: ").because(damage));
+        let notes = also.into_iter().chain([left_out]).map(Message::new).chain(warnings).collect();
         Ok(BackupSummary { contents, notes, is_damaged: !damage.is_empty(), keys })
     }
 }
@@ -328,7 +335,7 @@ struct BackupBuilder<'a> {
     /// The user's files that the backup lacks.
     left_out: Vec<String>,
     /// A message for everything that is damaged or missing.
-    damage: Vec<String>,
+    damage: Vec<Message>,
     progress: ProgressReporter,
     done: u64,
     total: u64,
@@ -349,10 +356,13 @@ impl BackupBuilder<'_> {
         };
         self.writer.add(name, size, &mut file, on_progress).map_err(|unwritten| match unwritten {
             ArchiveWriteError::From(error) if error.kind() == ErrorKind::UnexpectedEof => {
-                BackupError::Other(ClientError::refused(format!(
-                    "no backup was written: {} became shorter while it was read\nRun the command again",
-                    path.display()
-                )))
+                BackupError::Other(ClientError::refused(
+                    message!(
+                        "no backup was written: {} became shorter while it was read",
+                        path.display()
+                    )
+                    .step("Run the command again"),
+                ))
             }
             ArchiveWriteError::From(error) => BackupError::Other(read_error(&path, &error)),
             unwritten => unwritten.into(),
@@ -389,7 +399,7 @@ impl BackupBuilder<'_> {
                     Ok(text) => {
                         self.add_text(&format!("{}{setting}", archive::SETTINGS_FILES_DIR), &text)?;
                     }
-                    Err(error) => self.damage.push(format!(
+                    Err(error) => self.damage.push(message!(
                         "{} is not in the backup, because it cannot be read: {error}",
                         path.display()
                     )),
@@ -429,9 +439,11 @@ impl BackupBuilder<'_> {
         } else {
             let ring = Keyring::open(client)?;
             let (keys, errors) = ring.load_all()?;
-            self.damage.extend(client.missing_keys().iter().map(missing_key::title));
+            self.damage
+                .extend(client.missing_keys().iter().map(missing_key::title).map(Message::new));
             for error in errors {
-                self.damage.push(format!("this key is not in the backup: {error}"));
+                self.damage
+                    .push(message!("this key is not in the backup: ").because(error.message()));
             }
             for key in keys {
                 let name = format!("{}{}{}", archive::KEYS_DIR, key.name, archive::KEY_EXTENSION);
@@ -471,9 +483,8 @@ impl BackupBuilder<'_> {
             Vec::new()
         } else if crate::user_files::is_damaged(file, &dir) {
             let path = user_file_path(file, &dir).display().to_string();
-            self.damage.extend(
-                (!file.is_cache()).then(|| describe_damaged_file(Some(file), &path).to_string()),
-            );
+            self.damage
+                .extend((!file.is_cache()).then(|| describe_damaged_file(Some(file), &path)));
             Vec::new()
         } else {
             try_read_file(file, &dir)
@@ -507,14 +518,14 @@ impl BackupBuilder<'_> {
         self.contents.pages = findings.pages;
         self.contents.node_key = findings.has_node_key;
         self.also.extend(findings.other_contents);
-        self.damage.extend(findings.damage);
+        self.damage.extend(findings.damage.into_iter().map(Message::new));
         Ok(())
     }
 
     fn add_music(&mut self, source: &BackupSource) -> Result<(), BackupError> {
         let missing = source.count_lost_music();
         if missing > 0 {
-            self.damage.push(format!(
+            self.damage.push(message!(
                 "the data directory has lost {}",
                 format_count(missing, "music file")
             ));
@@ -528,7 +539,7 @@ impl BackupBuilder<'_> {
             damaged += usize::from(self.add_file(&name, file)? != content);
         }
         if damaged > 0 {
-            self.damage.push(ActionError::DamagedMusicInBackup { files: damaged }.to_string());
+            self.damage.push(ActionError::DamagedMusicInBackup { files: damaged }.message());
         }
         Ok(())
     }
@@ -547,11 +558,16 @@ fn data_dir_error(error: ReadError) -> ClientError {
 
 fn read_error(path: &Path, error: &io::Error) -> ClientError {
     match error.kind() {
-        ErrorKind::PermissionDenied => ClientError::refused(format!(
-            "you may not read {}\nRun the command as the user that runs djdns, or {}",
-            path.display(),
-            if Platform::CURRENT == Platform::Windows { "as administrator" } else { "with sudo" }
-        )),
+        ErrorKind::PermissionDenied => {
+            ClientError::refused(message!("you may not read {}", path.display()).step(format!(
+                "Run the command as the user that runs djdns, or {}",
+                if Platform::CURRENT == Platform::Windows {
+                    "as administrator"
+                } else {
+                    "with sudo"
+                }
+            )))
+        }
         _ => ClientError::from_file_error("read", path, error),
     }
 }

@@ -9,7 +9,10 @@ use djdns_api::{
     report::ImportReport,
     trust::{HistoryGapCause, TrustFault},
 };
-use djdns_base::id::{Id, Kind};
+use djdns_base::{
+    id::{Id, Kind},
+    util::message::message,
+};
 use djdns_governance::increment::IncrementalBundle;
 use djdns_page::{
     bundle, entry::Rdata, genesis::Genesis, limits::FOUNDING_ENTRIES_MAX, name::Name,
@@ -99,7 +102,7 @@ fn warn_of_unstored_history(client: &mut Client, page: Id) {
             && trust.page == page
             && matches!(trust.fault, TrustFault::Holes { cause: HistoryGapCause::NoSpace, .. })
         {
-            client.warn(&problem);
+            client.warn_of_problem(&problem);
         }
     }
 }
@@ -195,10 +198,10 @@ impl<'b> BundleParts<'b> {
                 Some(of) if of.is_said() => said.push((kind, bytes)),
                 None if bundle::is_of_jump(kind) => said.push((kind, bytes)),
                 _ => {
-                    return Err(ClientError::refused(format!(
-                        "the bundle has a record of kind {kind}, which this version does not know\n\
-                         Use a newer version of djdns"
-                    )));
+                    return Err(ClientError::refused(
+                        message!("the bundle has a record of kind {kind}, which this version does not know")
+                            .step("Use a newer version of djdns"),
+                    ));
                 }
             }
         }

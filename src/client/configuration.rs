@@ -26,7 +26,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::{
-    error::{ClientError, Result},
+    error::{ClientError, Result, config_error},
     location::{LocationSource, NodeLocation},
     session::{Client, read_env_var},
 };
@@ -69,15 +69,13 @@ impl Client {
     /// Checks a configuration file and the files that it names. `None` checks the file that this client reads.
     pub fn check_config(&self, file: Option<&Path>) -> Result<ConfigCheck> {
         let read = match file {
-            Some(_) => {
-                djdns_config::Config::load(file, &read_env_var).map_err(ClientError::refused)?
-            }
+            Some(_) => djdns_config::Config::load(file, &read_env_var).map_err(config_error)?,
             None => self.config()?,
         };
         if file.is_none() {
             self.describe_ignored_config(&read).inspect(|note| self.warn(note));
         }
-        read.check_reach().map_err(ClientError::refused)?;
+        read.check_reach().map_err(config_error)?;
         let mut unused = to_strings(read.find_ineffective_settings(&read_env_var));
         unused.extend(to_strings(read.find_overlooked_files(&read_env_var)));
         let dns = [&read.dns, &read.dot, &read.doh, &read.doq].map(Vec::as_slice).concat();
@@ -127,7 +125,7 @@ impl Client {
             return Ok(djdns_config::SYSTEM_FILE.into());
         }
         djdns_config::find_file(named, &read_env_var)
-            .map_or_else(|| djdns_config::own_file(&read_env_var).map_err(ClientError::refused), Ok)
+            .map_or_else(|| djdns_config::own_file(&read_env_var).map_err(config_error), Ok)
     }
 
     /// Says that the user's own file has no effect, if this client means the system's service.

@@ -38,7 +38,7 @@ impl Client {
                 match self.add_this_machine(&club.page_id.to_string(), &options) {
                     Ok(list) => lists.push(list),
                     Err(error) => {
-                        self.warn(text::describe_machine_not_listed(&club.page, &error));
+                        self.warn(text::describe_machine_not_listed(&club.page, &error.message()));
                         has_failed = true;
                     }
                 }

@@ -16,7 +16,7 @@ use djdns_api::{
 };
 use djdns_base::{
     key::{PublicKey, SecretKey},
-    util::advice::advice,
+    util::message::{Message, message},
 };
 use djdns_governance::{founding, founding::FRIENDS_MAX};
 use djdns_page::name::Name;
@@ -183,7 +183,7 @@ impl Client {
     }
 
     /// Says who decides alone while a page is being founded, and what has to happen next.
-    pub fn founding_notice(&mut self, page: &str) -> Result<Option<String>> {
+    pub fn founding_notice(&mut self, page: &str) -> Result<Option<Message>> {
         // The two most powerful participants show it, however large the page is.
         let strongest =
             ExcerptQuery { participants: 2, ..ExcerptQuery::only(page, ExcerptSubject::Overview) };
@@ -253,10 +253,13 @@ impl Client {
     /// Warns of a page that one lost key would lock (G12).
     fn warn_of_few_friends(&self, friends: u32) {
         if friends < 3 {
-            self.warn_with_remedy(advice!(
-                "with {} members, all of them are needed to change the members and to make changes final", friends + 1;
-                "Ask every member to save their recovery code, because one lost key would lock the list of members"
-            ));
+            self.warn(
+                message!(
+                    "with {} members, all of them are needed to change the members and to make changes final",
+                    friends + 1
+                )
+                .step("Ask every member to save their recovery code, because one lost key would lock the list of members"),
+            );
         }
     }
 
@@ -286,7 +289,10 @@ impl Client {
         // A page that has taken the names along hides none of them.
         if let Err(refusal) = self.trust_page(&new.name, page, replace || moved.is_some()) {
             if let Err(error) = self.forget_page_unchecked(&page.to_string(), true) {
-                self.warn(format!("the new page {} is not removed: {error}", page.short()));
+                self.warn(
+                    message!("the new page {} is not removed: ", page.short())
+                        .because(error.message()),
+                );
             }
             return Err(refusal);
         }

@@ -86,7 +86,7 @@ pub(super) fn replace_in_subpages(client: &mut Client, club: &Name) -> Result<()
     }
 
     for problem in find_seat_problems(client) {
-        client.warn_with_remedy(problem.advice(&DisplayNames::unnamed()));
+        client.warn(problem.message(&DisplayNames::unnamed()));
     }
     Ok(())
 }

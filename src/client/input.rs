@@ -9,7 +9,10 @@ use std::{
     path::Path,
 };
 
-use djdns_base::util::plural::format_exact_byte_size;
+use djdns_base::util::{
+    message::{Step, message, step},
+    plural::format_exact_byte_size,
+};
 use djdns_os::{path_error, platform::Platform};
 
 use super::{ClientError, Result};
@@ -21,7 +24,7 @@ pub struct InputLimit<'a> {
     /// The kind of input, as in "the limit for a message".
     pub of: &'a str,
     /// The remedy, as a sentence.
-    pub remedy: &'a str,
+    pub remedy: fn() -> Step,
 }
 
 /// An open file or pipe.
@@ -67,9 +70,9 @@ impl InputSource {
         let InputLimit { bytes, of, remedy } = limit;
         let name = &self.name;
         let size = format_exact_byte_size(bytes);
-        Err(ClientError::refused(format!(
-            "{name} is too large\nThe limit for {of} is {size}.\n{remedy}"
-        )))
+        Err(ClientError::refused(
+            message!("{name} is too large"; "The limit for {of} is {size}.").step(remedy()),
+        ))
     }
 
     /// Appends the next `count` bytes, or fewer at the end. Returns their number.
@@ -135,13 +138,16 @@ pub(crate) fn read_file(path: &Path, limit: InputLimit<'_>) -> Result<Vec<u8>> {
 /// The refusal of an input for which this process cannot reserve memory.
 pub(crate) fn out_of_memory_error(name: &str) -> ClientError {
     let raise = match Platform::CURRENT {
-        Platform::Linux => " or raise the limit (`ulimit -v`)",
-        Platform::MacOs | Platform::Windows => "",
+        Platform::Linux => step!(" or raise the limit (" ["ulimit -v"] ")"),
+        Platform::MacOs | Platform::Windows => Step::default(),
     };
-    ClientError::refused(format!(
-        "{name} is too large\nIt does not fit in the memory that this process may use.\nCheck that it is the \
-         right input. If it is, free memory{raise}"
-    ))
+    ClientError::refused(
+        message!("{name} is too large")
+            .cause("It does not fit in the memory that this process may use.")
+            .step("Check that it is the right input")
+            .step(step!("If it is, free memory").and(raise))
+            .joined(". "),
+    )
 }
 
 fn read_error(name: &str, error: &io::Error) -> ClientError {
@@ -155,7 +161,7 @@ mod tests {
     use super::*;
 
     fn limit(bytes: u64) -> InputLimit<'static> {
-        InputLimit { bytes, of: "a test", remedy: "Shorten it" }
+        InputLimit { bytes, of: "a test", remedy: || "Shorten it".into() }
     }
 
     fn read_pipe(bytes: Vec<u8>, limit: InputLimit<'_>) -> Result<Vec<u8>> {

@@ -8,7 +8,7 @@
 use djdns_api::{control::calls, error::action::ActionError};
 use djdns_base::{
     key::{PublicKey, STUB_CHARS},
-    util::{plural::join_displayed, sort::CompactSort},
+    util::{message::message, plural::join_displayed, sort::CompactSort},
 };
 
 use super::{
@@ -37,11 +37,10 @@ pub(crate) fn prefix_too_short_error(text: &str) -> Option<ClientError> {
     let is_word = letters.bytes().all(|byte| byte.is_ascii_alphanumeric());
     let is_short = is_word && letters.starts_with("z6Mk") && letters.len() < STUB_CHARS;
     is_short.then(|| {
-        ClientError::invalid(format!(
-            "`{text}` has {} letters, too few to identify a key\n\
-                 Give at least {STUB_CHARS} letters, as shown in tables",
-            letters.len()
-        ))
+        ClientError::invalid(
+            message!("`{text}` has {} letters, too few to identify a key", letters.len())
+                .step(format!("Give at least {STUB_CHARS} letters, as shown in tables")),
+        )
     })
 }
 
@@ -65,13 +64,14 @@ pub(crate) fn find_known_key(client: &mut Client, text: &str) -> Result<Option<P
             client.show_note(format!("`{prefix}` is {one}"));
             Ok(Some(*one))
         }
-        several => Err(ClientError::refused(format!(
-            "`{prefix}` matches {} keys\n\
-             They include {}\n\
-             Give more letters",
-            several.len(),
-            join_displayed(several.iter().take(AMBIGUOUS_KEYS_LISTED_MAX), ", ")
-        ))),
+        several => Err(ClientError::refused(
+            message!("`{prefix}` matches {} keys", several.len())
+                .cause(format!(
+                    "They include {}",
+                    join_displayed(several.iter().take(AMBIGUOUS_KEYS_LISTED_MAX), ", ")
+                ))
+                .step("Give more letters"),
+        )),
     }
 }
 

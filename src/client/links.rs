@@ -12,7 +12,7 @@ use djdns_api::{
     links::{CheckedLink, LinkCheck, LinkDefect, NewLink, ParentPage},
     text::display_domain,
 };
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, util::message::message};
 use djdns_beacon::{Invitation, InvitationRefusal};
 use djdns_page::{
     name::{Name, Owner},
@@ -84,14 +84,14 @@ impl Client {
             }
             Err(InvitationRefusal::Foreign) => {
                 let digits = parse::parse_id_prefix(subpage).map_err(|refusal| {
-                    ClientError::invalid(format!(
-                        "{refusal}\nGive the subpage's id, or its name: {}",
+                    ClientError::invalid(message!("{refusal}").step(format!(
+                        "Give the subpage's id, or its name: {}",
                         display_domain(&name)
-                    ))
+                    )))
                 })?;
                 (lookup::find_by_id_prefix(self, &digits)?, None)
             }
-            Err(damage) => return Err(ClientError::invalid(damage)),
+            Err(damage) => return Err(ClientError::invalid(damage.message())),
         };
 
         let beacons =

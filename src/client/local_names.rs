@@ -9,9 +9,9 @@ use std::path::{Path, PathBuf};
 
 use djdns_api::{
     change::DiffLine,
-    text::{local_names as text, settings_file::describe_refused_change},
+    text::{display_domain, local_names as text, settings_file::describe_refused_change},
 };
-use djdns_base::util::{plural::to_strings, sort::CompactSort};
+use djdns_base::util::{message::ToMessage, plural::to_strings, sort::CompactSort};
 use djdns_config::{
     Config, ConfigError,
     local_edit::{self, NewValues},
@@ -96,9 +96,10 @@ pub fn edit(
             EditAction::Delete | EditAction::DeleteIfPresent => typed.remove_from(old),
         };
         match action {
-            EditAction::Delete if new.len() == old.len() => {
-                Err(ClientError::not_found(format!("{name} has no such local record")))
-            }
+            EditAction::Delete if new.len() == old.len() => Err(ClientError::not_found(format!(
+                "{} has no such local record",
+                display_domain(name)
+            ))),
             EditAction::DeleteIfPresent if new.len() == old.len() => Ok(NewValues::new()),
             _ => Ok(NewValues::from([(name.clone(), new)])),
         }
@@ -330,8 +331,9 @@ fn change_names(
         return Ok(LocalChanges { file: path, changes, is_in_force: false });
     }
 
-    let changed_text = local_edit::replace_values(file.text(), &new)
-        .map_err(|cause| ClientError::refused(describe_refused_change(&path, &cause)))?;
+    let changed_text = local_edit::replace_values(file.text(), &new).map_err(|cause| {
+        ClientError::refused(describe_refused_change(&path, &cause.to_message()))
+    })?;
     let mut is_in_force = false;
     if !options.dry_run {
         file.replace_text(client, &changed_text)?;

@@ -7,7 +7,7 @@ use djdns_api::{
 };
 use djdns_base::{
     key::{PublicKey, RawKey, SecretKey},
-    util::people::DisplayNames,
+    util::{message::message, people::DisplayNames},
 };
 use djdns_governance::{
     limits::PERSON_NAME_CHARS_MAX,
@@ -97,10 +97,13 @@ impl Client {
             }
             let stamp = presence.sequence;
             if !add_machine(draft, presence, &node, default_name(), stamp) {
-                return Err(ClientError::refused(format!(
-                    "you have {MACHINES_MAX} machines in {}, which is the limit\nRemove a machine that you no longer use",
-                    quote_page_name(&draft.name)
-                )));
+                return Err(ClientError::refused(
+                    message!(
+                        "you have {MACHINES_MAX} machines in {}, which is the limit",
+                        quote_page_name(&draft.name)
+                    )
+                    .step("Remove a machine that you no longer use"),
+                ));
             }
             name.map_or(Ok(()), |name| rename_machine(presence, &node, name))
         })?;
@@ -152,17 +155,19 @@ impl Client {
             }
             // Two running machines must not seal for one member (S2).
             if is_lost && machine.seals && connections.route(&node).is_some() {
-                return Err(ClientError::refused(format!(
-                    "{} is still running, so this machine cannot take its place at once\n\
-                     Remove it without calling it lost. If it was stolen, also replace your key",
-                    sanitize(&machine.name)
-                )));
+                return Err(ClientError::refused(
+                    message!(
+                        "{} is still running, so this machine cannot take its place at once",
+                        sanitize(&machine.name)
+                    )
+                    .step("Remove it without calling it lost. If it was stolen, also replace your key"),
+                ));
             }
             if machine.is_this && machine.seals {
-                return Err(ClientError::refused(format!(
-                    "this machine makes changes of {club} final for you, so it cannot remove itself\n\
-                     Remove it on another of your machines, which then takes over"
-                )));
+                return Err(ClientError::refused(
+                    message!("this machine makes changes of {club} final for you, so it cannot remove itself")
+                        .step("Remove it on another of your machines, which then takes over"),
+                ));
             }
             // The sealing may be on its way to this machine, with a seal that the lost machine will never sign.
             let is_handing_over = draft.unsealed_node.or(draft.sealed_node) == Some(node.raw())
@@ -194,10 +199,10 @@ fn rename_machine(presence: &mut Presence, node: &RawKey, name: &str) -> Result<
         if machine.node == *node {
             (machine.name, machine.named) = (name.to_owned(), presence.sequence);
         } else if is_same_name(&machine.name, name) {
-            return Err(ClientError::refused(format!(
-                "another of your machines is called {}\nChoose another name",
-                machine.name
-            )));
+            return Err(ClientError::refused(
+                message!("another of your machines is called {}", machine.name)
+                    .step("Choose another name"),
+            ));
         }
     }
     list.write_to_presence(presence);
@@ -206,9 +211,12 @@ fn rename_machine(presence: &mut Presence, node: &RawKey, name: &str) -> Result<
 
 fn parse_machine_name(text: &str) -> Result<String> {
     Some(super::parse::normalize_typed_name(text)).filter(|name| is_name(name)).ok_or_else(|| {
-        ClientError::invalid(format!(
-            "`{}` cannot be a machine's name\nUse up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '",
-            truncate_with_length(sanitize(text), PERSON_NAME_CHARS_MAX)
-        ))
+        ClientError::invalid(
+            message!(
+                "`{}` cannot be a machine's name",
+                truncate_with_length(sanitize(text), PERSON_NAME_CHARS_MAX)
+            )
+            .step(format!("Use up to {PERSON_NAME_CHARS_MAX} letters, digits, spaces and . _ - '")),
+        )
     })
 }

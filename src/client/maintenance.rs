@@ -6,6 +6,7 @@ use djdns_api::{
     control::{calls, client::Client as Connection},
     error::action::ActionError,
 };
+use djdns_base::util::message::{message, step};
 use djdns_os::{clock, signals};
 use djdns_page::name::Name;
 
@@ -51,13 +52,11 @@ impl Client {
         self.require_daemon()?;
         let daemon = self.take_daemon_connection().ok_or(ClientError::UnexpectedResponse)?;
         daemon.send_signal(&data_dir, request).map_err(|error| {
-            let remedy = match error.kind() {
-                io::ErrorKind::PermissionDenied => {
-                    "\nRun the command as the daemon's user, or with administrator rights"
-                }
-                _ => "",
-            };
-            ClientError::refused(format!("cannot {verb} the daemon: {error}{remedy}"))
+            let is_denied = error.kind() == io::ErrorKind::PermissionDenied;
+            let remedy = is_denied.then(|| {
+                step!("Run the command as the daemon's user, or with administrator rights")
+            });
+            ClientError::refused(message!("cannot {verb} the daemon: {error}").step(remedy))
         })?;
         Ok(daemon)
     }

@@ -1,7 +1,7 @@
 //! Filters the requests to a page, and decides many of them at once (G13, G15).
 
 use djdns_api::petition::mark::TriageMark;
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::name::Owner;
 
@@ -57,10 +57,12 @@ impl RequestFilter {
             match requests.iter().filter(|request| has_id_prefix(request, prefix)).count() {
                 1 => {}
                 0 => {
-                    return Err(ClientError::not_found(format!(
-                        "no waiting request to this page has the id `{prefix}`\n\
-                         Another member may have decided it. Leave it out"
-                    )));
+                    return Err(ClientError::not_found(
+                        message!("no waiting request to this page has the id `{prefix}`")
+                            .cause("Another member may have decided it")
+                            .step("Leave it out")
+                            .joined(". "),
+                    ));
                 }
                 count => {
                     return Err(ClientError::refused(format!(

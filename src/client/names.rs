@@ -6,9 +6,9 @@ use djdns_api::{
     control::{call::Call, calls},
     error::{action::ActionError, note::ActionNote},
     names::{AddressSource, ClaimReport, ClaimState, FollowedName, Scope},
-    text::omissions,
+    text::{display_domain, omissions},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_page::name::Name;
 
 use super::{
@@ -199,11 +199,8 @@ impl Client {
             }
             Ok(summary) => Ok(summary.page_id.to_string()),
             Err(error) if error.kind() == super::ErrorKind::NotFound => {
-                Err(ActionError::ClaimWithoutParent {
-                    name: name.clone(),
-                    cause: error.to_string(),
-                }
-                .into())
+                Err(ActionError::ClaimWithoutParent { name: name.clone(), cause: error.message() }
+                    .into())
             }
             Err(error) => Err(error),
         }
@@ -214,7 +211,7 @@ impl Client {
             ClaimState::Trusted => "its name key is deleted, so its page can never change again",
             _ => "its name key and its records are deleted",
         };
-        let message = format!("if you release {}, {loss}", claimed.name);
+        let message = format!("if you release {}, {loss}", display_domain(&claimed.name));
         self.require_consent(&Risk::new(message, "Release the name now?"), false)
             .map_err(|error| error.map_no_consent(|message| ClientError::OnlyCopy { message }))
     }
@@ -249,9 +246,14 @@ impl Client {
                 let options = super::SignOptions { key, reason };
                 self.vote(&parent, &[proposal.to_string()], Choice::Withdraw, &options)?;
             }
-            (ClaimState::Waiting, _) => self.show_note(format!(
-                "the request for {name} is still open. Ask the participants of {above} to refuse it"
-            )),
+            (ClaimState::Waiting, _) => self.show_note(
+                message!("the request for {} is still open", display_domain(name))
+                    .step(format!(
+                        "Ask the participants of {} to refuse it",
+                        display_domain(&above)
+                    ))
+                    .joined(". "),
+            ),
             _ => {}
         }
         Ok(None)

@@ -7,10 +7,14 @@ use djdns_api::{
         note::{ActionNote, NodeOwnership},
         owner::OwnerNote,
     },
+    problem::Problem,
     report::PageReport,
     text::error::note::describe,
 };
-use djdns_base::{key::PublicKey, util::message::Message};
+use djdns_base::{
+    key::PublicKey,
+    util::{message::Message, people::DisplayNames},
+};
 
 use super::{
     Client, MemberMachines,
@@ -24,8 +28,13 @@ impl Client {
     /// Shows a note. The names of people are read only if the note has a person.
     pub(crate) fn show_action_note(&self, note: &ActionNote) {
         let known = LazyCell::new(|| KeyNames::load(&mut self.new_sharing_connection()));
-        let advice = describe(note, &|key| known.display_name(key));
-        if note.is_warning() { self.warn_with_remedy(advice) } else { self.show_note(advice) }
+        let message = describe(note, &|key| known.display_name(key));
+        if note.is_warning() { self.warn(message) } else { self.show_note(message) }
+    }
+
+    /// Shows a problem of the node as a warning, with its steps.
+    pub fn warn_of_problem(&self, problem: &Problem) {
+        self.warn(problem.message(&DisplayNames::unnamed()));
     }
 
     /// The message of a note about the owner of a name.
@@ -110,7 +119,7 @@ mod tests {
 
         let known = KeyNames::load(&mut other);
         let note = ActionNote::Handover { page: "club".into(), old, new };
-        let text = describe(&note, &|key| known.display_name(key)).to_string();
+        let text = describe(&note, &|key| known.display_name(key)).to_text();
         assert!(text.starts_with("ann's machine signs for you until"), "{text}");
         assert!(
             text.ends_with(&format!("`djdns host club --node {new} --old-node-lost`")),

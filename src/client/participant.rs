@@ -1,7 +1,10 @@
 //! The identity that signs for a page.
 
 use djdns_api::control::calls;
-use djdns_base::key::{PublicKey, SecretKey};
+use djdns_base::{
+    key::{PublicKey, SecretKey},
+    util::message::{message, step},
+};
 
 use super::{
     Client, ClientError, Result,
@@ -67,10 +70,10 @@ fn sole_participant_key_name(client: &mut Client, page: &str) -> Result<Option<S
         own_participant_keys(client, page)?.into_iter().map(|key| key.name).collect();
     match &members[..] {
         [_] => Ok(members.pop()),
-        [] => Err(ClientError::refused(format!(
-            "none of your keys is a participant of {page}: {}\nTo sign with another key, name it with --as",
-            all.join(", ")
-        ))),
+        [] => Err(ClientError::refused(
+            message!("none of your keys is a participant of {page}: {}", all.join(", "))
+                .step(step!("To sign with another key, name it with " {"--as"})),
+        )),
         _ => Err(ClientError::AmbiguousSigner { page: page.to_owned(), keys: members }),
     }
 }

@@ -8,7 +8,10 @@ use djdns_api::{
     report::PageSummary,
     text::{display_domain_ascii, shell_word::quote_page_name},
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    key::PublicKey,
+    util::{message::message, sort::CompactSort},
+};
 use djdns_governance::presence::is_name;
 use djdns_page::name::Name;
 
@@ -180,7 +183,8 @@ fn select_only_page(clubs: &[PageSummary]) -> Result<String> {
         [club] if club.linked => Ok(display_domain_ascii(&club.name)),
         [club] => Ok(club.page_id.to_string()),
         [] => Err(ClientError::not_found(
-            "you are not in a club yet\nFound a club, or join one with an invitation",
+            message!("you are not in a club yet")
+                .step("Found a club, or join one with an invitation"),
         )),
         _ => {
             let pages = clubs.iter().map(|club| quote_page_name(&club.name)).collect();
@@ -210,17 +214,19 @@ fn select_member(members: &[NamedMember], name: &str, club: &str) -> Result<Publ
                 .collect();
             names.sort_compact();
             let names = format_first_names(names.iter().map(String::as_str));
-            Err(ClientError::not_found(format!(
-                "{club} has no member called {name}\nIts members are {names}"
-            )))
+            Err(ClientError::not_found(
+                message!("{club} has no member called {name}"; "Its members are {names}"),
+            ))
         }
         ref several => {
             let keys: Vec<String> = several.iter().map(|member| member.key.stub()).collect();
-            Err(ClientError::refused(format!(
-                "several members of {club} are called {name}: {}\n\
-                 Ask the person how their key begins, and give these letters in place of the name",
-                format_first_names(keys.iter().map(String::as_str))
-            )))
+            Err(ClientError::refused(
+                message!(
+                    "several members of {club} are called {name}: {}",
+                    format_first_names(keys.iter().map(String::as_str))
+                )
+                .step("Ask the person how their key begins, and give these letters in place of the name"),
+            ))
         }
     }
 }

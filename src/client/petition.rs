@@ -22,6 +22,7 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
     limits::MEETING_PUNCH_DURATION,
+    util::message::message,
 };
 use djdns_governance::{
     limits::PETITION_AHEAD_MAX,
@@ -339,7 +340,9 @@ impl Client {
 pub(super) fn check_reason(reason: &str) -> Result<()> {
     match reason.trim().is_empty() {
         true => Err(ClientError::invalid(
-            "the reason is empty. Give a reason for the request's author to read",
+            message!("the reason is empty")
+                .step("Give a reason for the request's author to read")
+                .joined(". "),
         )),
         false => sign_options::check_words(reason),
     }

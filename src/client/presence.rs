@@ -21,7 +21,10 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey, SecretKey},
     time,
-    util::sort::CompactSort,
+    util::{
+        message::{message, step},
+        sort::CompactSort,
+    },
 };
 use djdns_governance::{
     limits::PERSON_NAME_CHARS_MAX,
@@ -238,7 +241,10 @@ impl Client {
         if let Some(id) = admitted_to {
             self.forget_reminder(id, key.public());
             if let Err(error) = self.approve_fellow_newcomers(page, key) {
-                self.warn(format!("the admissions after yours lack your vote: {error}"));
+                self.warn(
+                    message!("the admissions after yours lack your vote: ")
+                        .because(error.message()),
+                );
             }
         }
         self.approve_founder_handover(&info, key)?;
@@ -309,7 +315,7 @@ impl Client {
             && let Some(departure) = self.forecast_departure(page, key.public(), Some(&to))?
         {
             let known = KeyNames::load(self);
-            self.warn_with_remedy(text::seats::describe_departure(&departure, known.people()));
+            self.warn(text::seats::describe_departure(&departure, known.people()));
         }
         self.delegate_with_key(page, &to, options, &key, SeatControl::Flag)
     }
@@ -320,10 +326,9 @@ impl Client {
         for (key, share) in to {
             let delegate = key.resolve(self)?;
             if delegates.iter().any(|(other, _)| *other == delegate) {
-                return Err(ClientError::invalid(format!(
-                    "`{}` is named twice. Give it one share",
-                    key.0
-                )));
+                return Err(ClientError::invalid(
+                    message!("`{}` is named twice", key.0).step("Give it one share").joined(". "),
+                ));
             }
             delegates.push((delegate, *share));
         }
@@ -423,7 +428,7 @@ impl Client {
             dht_entry::permit_dht(self, returned_in, false);
             self.show_note(text::seats::describe_seat_return(&updated.page));
         } else if updated.seat_lent_to.is_some() {
-            self.warn_with_remedy(text::seats::explain_delayed_return());
+            self.warn(text::seats::explain_delayed_return());
         }
         Ok(updated)
     }
@@ -492,10 +497,14 @@ pub(super) fn assign_sealing_node(
     if is_old_lost {
         let old = [draft.sealed_node, draft.unsealed_node];
         if old.into_iter().flatten().all(|old| old == node) {
-            return Err(ClientError::refused(format!(
-                "no other node has signed for you on {}, so none is lost. Leave out --old-node-lost",
-                draft.name
-            )));
+            return Err(ClientError::refused(
+                message!(
+                    "no other node has signed for you on {}, so none is lost",
+                    display_domain(&draft.name)
+                )
+                .step(step!("Leave out " {"--old-node-lost"}))
+                .joined(". "),
+            ));
         }
         presence.set_old_node_lost(true);
         return Ok(());

@@ -5,7 +5,7 @@ use djdns_api::{
     error::page::NO_SUCH_PAGE,
     timeline::{ProposalCard, ProposalPlace},
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::message};
 
 use super::{Client, ClientError, ErrorKind, Petition, Proposal, ProposalList, Result, parse};
 
@@ -70,9 +70,9 @@ impl Client {
         }
 
         match self.locate_proposal(None, page) {
-            Err(error) if error.kind() == ErrorKind::NotFound => {
-                Err(ClientError::not_found(format!("there is no page `{page}` here, and {error}")))
-            }
+            Err(error) if error.kind() == ErrorKind::NotFound => Err(ClientError::not_found(
+                message!("there is no page `{page}` here, and ").because(error.message()),
+            )),
             found => found.map(Some),
         }
     }

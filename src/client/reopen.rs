@@ -5,6 +5,7 @@ use djdns_api::{
     grants::StoredAccess,
     text::grants::{describe_stored_access, describe_unconfirmed},
 };
+use djdns_base::util::message::{message, step};
 
 use super::{Client, ClientError, Result, Risk};
 
@@ -37,19 +38,19 @@ impl Client {
 
         if selectors.is_empty() {
             if !closed.is_empty() && !self.ui().can_confirm() {
-                let facts = format!(
-                    "this opens everything from the backup, also what you have closed since\n\
-                     Name what you still want after --reopen: {listed}"
-                );
+                let facts = message!(
+                    "this opens everything from the backup, also what you have closed since"
+                )
+                .step(step!("Name what you still want after " {"--reopen"} ": {listed}"));
                 self.require_consent(&Risk::new(facts, "Open all of it?"), has_consent)?;
             }
             return self.offer_to_reopen(has_consent);
         }
 
         if let Some(unknown) = selectors.iter().find(|selector| !known.contains(selector)) {
-            return Err(ClientError::not_found(format!(
-                "`{unknown}` is not closed after a restore\nStill closed: {listed}"
-            )));
+            return Err(ClientError::not_found(
+                message!("`{unknown}` is not closed after a restore"; "Still closed: {listed}"),
+            ));
         }
         closed.retain(|access| selectors.contains(&access.selector()));
         self.call(calls::ReopenAccess { confirmed: closed.clone() })?;

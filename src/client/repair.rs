@@ -10,6 +10,7 @@ use djdns_api::{
     text::{missing_key, user_files},
     user_files::UserFile,
 };
+use djdns_base::util::message::{message, step};
 use djdns_datadir::{files, repair::Replacement, write::hand_over};
 use djdns_os::privileges;
 use zeroize::Zeroizing;
@@ -95,12 +96,12 @@ impl Client {
     fn with_missing_keys(&self, mut report: FilesReport) -> FilesReport {
         for (file, path) in self.lost_user_files() {
             report.troubles.push(
-                user_files::describe_damaged_file(Some(file), &path.to_string_lossy()).to_string(),
+                user_files::describe_damaged_file(Some(file), &path.to_string_lossy()).to_text(),
             );
             report.wanted.push((file.name(), None));
         }
         for missing in self.missing_keys() {
-            report.troubles.push(missing_key::advice(&missing).to_string());
+            report.troubles.push(missing_key::message(&missing).to_text());
             report.wanted.push((missing.file_name(), None));
         }
         report
@@ -181,11 +182,12 @@ impl Client {
                 ));
             }
             let names: Vec<&str> = wanted.iter().map(|(name, _)| name.as_str()).collect();
-            return Err(ClientError::not_found(format!(
-                "the backup has no usable copy of: {}\n\
-                 Try an older backup. Keys and secrets are only in backups that were made with --keys",
-                names.join(", ")
-            )));
+            return Err(ClientError::not_found(
+                message!("the backup has no usable copy of: {}", names.join(", "))
+                    .step("Try an older backup")
+                    .step(step!("Keys and secrets are only in backups that were made with " {"--keys"}))
+                    .joined(". "),
+            ));
         }
 
         let keys =

@@ -6,6 +6,8 @@ use std::{
     path::Path,
 };
 
+use djdns_base::util::message::message;
+
 use crate::{
     Client, ClientError, Result, Risk,
     secrets::{SEARCH_CHUNK_BYTES, SecretKind, SecretSearch},
@@ -43,10 +45,10 @@ impl Client {
             None => SecretSearch::for_client(self).find_key(&head),
         };
         if let Some(kind) = secret.filter(|kind| kind.is_key()) {
-            return Err(ClientError::refused(format!(
-                "{} has {kind}, so it is not replaced\nName another file",
-                path.display()
-            )));
+            return Err(ClientError::refused(
+                message!("{} has {kind}, so it is not replaced", path.display())
+                    .step("Name another file"),
+            ));
         }
 
         let fact = format!("{} exists, and has other contents", path.display());

@@ -8,6 +8,7 @@ use std::{
 };
 
 use djdns_api::error::restart::RestartError;
+use djdns_base::util::message::ToMessage;
 use djdns_config::Config;
 use djdns_os::{
     autostart, launcher,
@@ -51,7 +52,7 @@ impl Client {
             return Err(RestartError::NotResponding.into());
         }
         if let Err(error) = self.replace_outdated_watcher(program) {
-            self.warn(RestartError::WatcherNotReplaced { cause: error.to_string() }.to_string());
+            self.warn(RestartError::WatcherNotReplaced { cause: error.message() });
         }
 
         match self.connect_to_current_version() {
@@ -128,7 +129,7 @@ impl Client {
         let new = to_absolute_path(program)?;
 
         let changed = autostart::replace_program(&to_absolute_path(&self.data_dir()?)?, old, &new);
-        for entry in changed.map_err(|error| RestartError::Failed { cause: error.to_string() })? {
+        for entry in changed.map_err(|error| RestartError::Failed { cause: error.to_message() })? {
             self.show_note(format!("{} now starts {new}", entry.display()));
         }
         Ok(())
@@ -141,7 +142,7 @@ fn check_config(invocation: &Invocation) -> Result<()> {
 
     match Config::load(file.as_deref(), &|name| invocation.env_variable(name)) {
         Ok(_) => Ok(()),
-        Err(error) => Err(RestartError::Failed { cause: error.to_string() }.into()),
+        Err(error) => Err(RestartError::Failed { cause: error.message() }.into()),
     }
 }
 

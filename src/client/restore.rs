@@ -28,7 +28,11 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::{plural::format_count, sort::CompactSort},
+    util::{
+        message::{message, step},
+        plural::format_count,
+        sort::CompactSort,
+    },
 };
 use djdns_config::{Config, limits::CONFIG_BYTES_MAX};
 use djdns_datadir::{
@@ -39,7 +43,7 @@ use djdns_os::{file_names, platform::Platform, privileges};
 use djdns_page::name::Name;
 use zeroize::Zeroizing;
 
-use super::hooks::list_backup_paths;
+use super::{error::config_error, hooks::list_backup_paths};
 use crate::{
     BackupContents, Client, ClientError, ProgressReporter, QuestionKind, Result,
     backup::{
@@ -181,14 +185,16 @@ impl Client {
             hand_over(&dir).map_err(|error| write_error(&dir, error))?;
         }
         let host = host.map_err(|error| {
-            ClientError::refused(format!(
-                "all files are restored, but the node cannot open them: {error}"
-            ))
+            ClientError::refused(
+                message!("all files are restored, but the node cannot open them: ")
+                    .because(error.message()),
+            )
         })?;
         reopened.map_err(|error| {
-            ClientError::refused(format!(
-                "all files are restored, but their shares and secrets are still closed: {error}"
-            ))
+            ClientError::refused(
+                message!("all files are restored, but their shares and secrets are still closed: ")
+                    .because(error.message()),
+            )
         })?;
         Ok(Restored {
             contents,
@@ -237,7 +243,8 @@ impl PartialRestore<'_> {
         }
         if self.same_node && !about.keys {
             return Err(ClientError::refused(
-                "the backup has no node key, because it was made without keys\nRestore it without --same-node",
+                message!("the backup has no node key, because it was made without keys")
+                    .step(step!("Restore it without " {"--same-node"})),
             ));
         }
         let name = member.name.to_owned();
@@ -351,7 +358,7 @@ impl PartialRestore<'_> {
             let restore = restore.map_err(|error| match error {
                 BeginError::NotEmpty(found) => dir_not_empty_error(&dir, &found),
                 BeginError::Write(error) => write_error(&dir, error),
-                BeginError::Content(error) => ClientError::refused(error),
+                BeginError::Content(error) => ClientError::refused(error.message()),
             })?;
             self.destination = Some(RestoreDestination { dir, restore });
         }
@@ -392,10 +399,13 @@ impl PartialRestore<'_> {
         let on_progress = &mut |done, total| self.progress.update("checking logs", done, total);
         restore.finish(&machine, on_progress).map_err(|error| write_error(&dir, error))?;
         if self.damaged_music > 0 {
-            self.client.report_omission(format!(
-                "everything is restored but {}\nThe damage happened before the backup was made",
-                format_count(self.damaged_music, "damaged music file")
-            ));
+            self.client.report_omission(
+                message!(
+                    "everything is restored but {}",
+                    format_count(self.damaged_music, "damaged music file")
+                )
+                .cause("The damage happened before the backup was made"),
+            );
         }
         Ok((dir, self.contents))
     }
@@ -406,21 +416,23 @@ fn write_error(dir: &Path, error: WriteError) -> ClientError {
     if !error.is_disk_full() {
         return error.into();
     }
-    ClientError::refused(format!(
-        "the disk is full: nothing was restored. Free space for {} and try again",
-        dir.display()
-    ))
+    ClientError::refused(
+        message!("the disk is full: nothing was restored")
+            .step(format!("Free space for {} and try again", dir.display()))
+            .joined(". "),
+    )
 }
 
 fn dir_not_empty_error(dir: &Path, found: &str) -> ClientError {
     let dir = dir.display();
-    ClientError::refused(format!(
-        "the data directory {dir} is not empty: it has `{found}`\n\
-         Restore into another directory with --data-dir.\n\
-         Or stop djdns and move this directory away: `mv {} {}`",
-        shell_quote(&dir),
-        shell_quote(format!("{dir}.old"))
-    ))
+    ClientError::refused(
+        message!("the data directory {dir} is not empty: it has `{found}`")
+            .step(step!("Restore into another directory with " {"--data-dir"} "."))
+            .step(step!(
+                "Or stop djdns and move this directory away: "
+                ["mv {} {}", shell_quote(&dir), shell_quote(format!("{dir}.old"))]
+            )),
+    )
 }
 
 /// The data directory of this machine, or else the one that the restored settings name.
@@ -469,43 +481,43 @@ fn write_settings(
     dir: &Path,
     settings: &str,
 ) -> Result<Option<PathBuf>> {
-    let see = format!(
-        "`tar -xOf {} {}` prints the settings in the backup",
-        shell_quote(backup),
-        archive::SETTINGS_FILE
+    let see = step!(
+        ["tar -xOf {} {}", shell_quote(backup), archive::SETTINGS_FILE]
+        " prints the settings in the backup"
     );
     if let Some(present) = client.config()?.file {
         let same = djdns_config::file::read_text(&present).is_ok_and(|text| text == settings);
         if !same {
-            client.show_note(format!(
-                "your settings in {} stay as they are\n{see}",
-                present.display()
-            ));
+            client.show_note(
+                message!("your settings in {} stay as they are", present.display()).step(see),
+            );
         }
         return Ok(Some(present));
     }
     if let Err((line, message)) = Config::parse(settings) {
-        client.show_note(format!(
-            "the settings were not restored, because line {line} is invalid: {message}\n{see}"
-        ));
+        client.show_note(
+            message!("the settings were not restored, because line {line} is invalid: {message}")
+                .step(see),
+        );
         return Ok(None);
     }
     let is_service = Some(dir) == service_dir();
     let path = match is_service {
         true => djdns_config::directories::system_file(&read_env_var),
-        false => djdns_config::own_file(&read_env_var).map_err(ClientError::refused)?,
+        false => djdns_config::own_file(&read_env_var).map_err(config_error)?,
     };
     SettingsFile::open(&path)?.create(settings)?;
     let NodeLocation { data_dir: now, source } = client.location()?;
     if source != LocationSource::Configuration
         && client.config()?.data_dir.is_some_and(|named| named != now)
     {
-        client.show_note(format!(
-            "the settings in {} name another data directory\n\
-             Change that setting, or run further commands with --data-dir {}",
-            path.display(),
-            shell_quote(dir.display())
-        ));
+        client.show_note(
+            message!("the settings in {} name another data directory", path.display()).step(step!(
+                "Change that setting, or run further commands with "
+                {"--data-dir"}
+                (" {}", shell_quote(dir.display()))
+            )),
+        );
     }
     Ok(Some(path))
 }
@@ -515,7 +527,7 @@ fn open_and_check_pages(client: &mut Client) -> Result<Vec<PageSummary>> {
     let rows = lookup::list_all_pages(client)?;
     for row in rows.iter().filter(|row| row.is_too_large()) {
         if let Err(refusal) = client.page_summary(&row.page_id.to_string()) {
-            client.warn(refusal);
+            client.warn(refusal.message());
         }
     }
     Ok(rows)

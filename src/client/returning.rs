@@ -10,7 +10,7 @@ use djdns_api::{
     report::PageReport,
     text::{display_domain, shell_word::quote_page_name},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::petition::is_namesake;
 use djdns_os::clock;
 
@@ -42,12 +42,11 @@ impl Client {
             let info = self.wait_for_synced_page(page)?;
             let seat = info.find_member(&key);
             let seat = seat.ok_or_else(|| {
-                ClientError::refused(format!(
-                    "this recovery code belongs to no member of {}\n\
-                     It may be for another club, or its key was replaced or removed\n\
-                     Without a code, join under your old name, and the other members vote on a new key",
-                    display_domain(&info.summary.name)
-                ))
+                ClientError::refused(
+                    message!("this recovery code belongs to no member of {}", display_domain(&info.summary.name))
+                        .cause("It may be for another club, or its key was replaced or removed")
+                        .step("Without a code, join under your old name, and the other members vote on a new key"),
+                )
             })?;
             person.clone_from(&seat.name);
         }
@@ -124,11 +123,13 @@ impl Client {
                 return Ok(info);
             }
             if clock::monotonic_now() >= gives_up_at {
-                return Err(ClientError::refused(format!(
-                    "this machine may lack the newest changes of {}, so nothing was changed\n\
-                     Try again while the machine of another member is on",
-                    display_domain(&info.summary.name)
-                )));
+                return Err(ClientError::refused(
+                    message!(
+                        "this machine may lack the newest changes of {}, so nothing was changed",
+                        display_domain(&info.summary.name)
+                    )
+                    .step("Try again while the machine of another member is on"),
+                ));
             }
             clock::pause(POLL_INTERVAL);
         }

@@ -15,13 +15,20 @@ use djdns_api::{
         call::Call, calls, client, client::Client as Connection, greeting::Greeting, socket_path,
     },
     error::action::ActionError,
-    failure::{Failure, FailureKind},
+    failure::Failure,
     files::SERVICE_DATA_DIR,
     limits::CONTROL_SILENCE,
     text::error::client::OLDER_DAEMON_MESSAGE,
 };
 use djdns_base::{
-    features::FeatureList, key::PublicKey, limits::PEERS_PORT, time::Tick, util::mutex::lock,
+    features::FeatureList,
+    key::PublicKey,
+    limits::PEERS_PORT,
+    time::Tick,
+    util::{
+        message::{Message, message, step},
+        mutex::lock,
+    },
 };
 use djdns_beacon::limits::BEACON_RECORD_LETTERS;
 use djdns_config::Config;
@@ -31,8 +38,9 @@ use djdns_os::{clock, path_error, privileges, users};
 use self::daemon_link::DaemonLink;
 use super::{
     DeferredConsent, OutputMode, QuestionKind,
-    error::{ClientError, Result},
-    location::{self, LocationSource, NodeLocation, NodeSettings, service_dir},
+    error::{ClientError, Result, config_error},
+    location,
+    location::{LocationSource, NodeLocation, NodeSettings, service_dir},
     options::Options,
     ui::{Passphrase, ProgressReporter, Silent, Ui},
 };
@@ -53,7 +61,7 @@ pub struct Client {
     /// Set while the client performs the action of a form.
     pub deferred_consent: Option<DeferredConsent>,
     /// What the command has left out so far. `None` unless a command collects that.
-    pub(super) omissions: Mutex<Option<Vec<String>>>,
+    pub(super) omissions: Mutex<Option<Vec<Message>>>,
     /// Whether the action may create the data directory.
     may_create: bool,
     /// Whether the client runs inside the daemon, where it has one lasting session and none of a user's files.
@@ -94,26 +102,24 @@ fn daemon_unreachable_error(dir: &Path, error: &io::Error) -> ClientError {
 
     let obstacle = path_error::find_blocking_component(&socket_path(dir));
     let dir = dir.display();
-    let remedy = "Run the command as the daemon's user, or join its group";
+    let remedy = step!("Run the command as the daemon's user, or join its group");
     let message = match obstacle {
-        _ if client::is_silence(error) => format!(
-            "the daemon for {dir} has accepted no connection for {} s\n\
-                 It may be stuck. Restart it",
+        _ if client::is_silence(error) => message!(
+            "the daemon for {dir} has accepted no connection for {} s",
             CONTROL_SILENCE.as_secs()
-        ),
+        )
+        .cause("It may be stuck")
+        .step("Restart it")
+        .joined(". "),
         Some(cause) => {
-            ActionError::DataDirUnusable { cause, advice: is_denied.then(|| remedy.to_owned()) }
-                .to_string()
+            ActionError::DataDirUnusable { cause, remedy: is_denied.then_some(remedy) }.message()
         }
         None if is_denied => {
-            format!(
-                "the daemon for {dir} does not accept this user ({error})\n\
-                 {remedy}"
-            )
+            message!("the daemon for {dir} does not accept this user ({error})").step(remedy)
         }
-        None => format!("the daemon for {dir} cannot be reached: {error}"),
+        None => message!("the daemon for {dir} cannot be reached: {error}"),
     };
-    Failure { kind: FailureKind::Unreachable, message }.into()
+    Failure::unreachable(message).into()
 }
 
 /// The data directory of the system's service.
@@ -125,7 +131,7 @@ pub const DEFAULT_DIR_SOURCE: &str = LocationSource::Default.label();
 /// The refusal of a command that only reads, where there is no data yet.
 fn no_data_error(dir: &Path) -> ClientError {
     if let Some(cause) = path_error::find_blocking_component(dir) {
-        return ClientError::not_found(ActionError::DataDirUnusable { cause, advice: None });
+        return ClientError::not_found(ActionError::DataDirUnusable { cause, remedy: None });
     }
     let exists = dir.try_exists().unwrap_or(true);
     ActionError::NoData { dir: dir.to_owned(), exists }.into()
@@ -242,7 +248,7 @@ impl Client {
         self.require_outside_daemon()?;
         match &self.options.key_dir {
             Some(dir) => Ok(dir.clone()),
-            None => djdns_config::key_dir(&read_env_var).map_err(ClientError::refused),
+            None => djdns_config::key_dir(&read_env_var).map_err(config_error),
         }
     }
 
@@ -258,7 +264,7 @@ impl Client {
     /// The configuration of this client's node.
     pub fn config(&self) -> Result<Config> {
         self.require_outside_daemon()?;
-        self.load_config().map_err(ClientError::refused)
+        self.load_config().map_err(config_error)
     }
 
     /// [`Client::config`] with a typed error, for a client outside the daemon.
@@ -286,7 +292,7 @@ impl Client {
         if let Some(settings) = &self.settings {
             return Ok(settings.location.clone());
         }
-        NodeLocation::find(&self.options, &read_env_var).map_err(ClientError::refused)
+        NodeLocation::find(&self.options, &read_env_var).map_err(config_error)
     }
 
     /// The named data directory, or else the user's own, even if this client means the system's service.

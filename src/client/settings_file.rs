@@ -15,6 +15,7 @@ use std::{
 };
 
 use djdns_api::text::settings_file::describe_exposed_password;
+use djdns_base::util::message::step;
 use djdns_config::{directories, edit::SettingName, variables};
 use djdns_os::{
     clock, file_system, pending_file,
@@ -146,8 +147,9 @@ impl SettingsFile {
             return Ok(());
         }
 
-        let command = (!self.is_shared).then(|| permissions::private_step(&self.path).to_text());
-        Err(ClientError::refused(describe_exposed_password(owner, &self.path, command.as_deref())))
+        let repair =
+            (!self.is_shared).then(|| step!("Run ").and(permissions::private_step(&self.path)));
+        Err(ClientError::refused(describe_exposed_password(owner, &self.path, repair)))
     }
 
     /// Writes the first text of the file.

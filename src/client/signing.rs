@@ -16,12 +16,13 @@ use djdns_api::{
     proposal::ProposalState,
     report::PageReport,
     shares::PowerShares,
-    text::{sentence::ReaderContext, shell_word::shell_quote},
+    text::{display_domain, sentence::ReaderContext, shell_word::shell_quote, steps},
 };
 use djdns_base::{
     id::Id,
     key::{KeyRefusal, PublicKey, SecretKey},
     util::{
+        message::message,
         pasted,
         people::{DisplayNames, ReplacedKey},
         sort::CompactSort,
@@ -53,9 +54,6 @@ use super::{
 /// Attempts to sign statements again after another command took their slot or sequence number (choice).
 const CONFLICT_RETRIES_MAX: usize = 50;
 
-/// Explains to a user with several keys how to choose one.
-const CHOOSE_KEY_HINT: &str = "Choose one with --as";
-
 /// The prefix of demonstration identities.
 const DEMO_KEY_PREFIX: &str = "demo:";
 
@@ -68,7 +66,7 @@ pub fn unlock_signer(client: &Client, name: Option<&str>) -> Result<SecretKey> {
     let name = name.map(pasted::key);
     let name = name.as_deref();
     let stored = match name {
-        None => Some(ring.sole_key(CHOOSE_KEY_HINT)?),
+        None => Some(ring.sole_key(steps::choose_key())?),
         Some(name) => find_stored_key(client, name)?,
     };
 
@@ -198,7 +196,7 @@ fn find_key_by_local_name(client: &Client, name: &str) -> Result<Option<PublicKe
 /// When there is no such key.
 pub fn signer_public_key(client: &mut Client, name: Option<&str>) -> Result<PublicKey> {
     let Some(name) = name else {
-        return Ok(Keyring::open(client)?.sole_key(CHOOSE_KEY_HINT)?.file.public());
+        return Ok(Keyring::open(client)?.sole_key(steps::choose_key())?.file.public());
     };
     resolve_public_key(client, name)
 }
@@ -454,10 +452,14 @@ pub(crate) fn sign_batches(
     operations.dedup();
     let batch = |(n, operations): (usize, &[Id])| {
         let Some(slot) = draft.batch_slots.get(n).copied() else {
-            return Err(ClientError::refused(format!(
-                "you have {BATCH_SLOTS} open batches on {}, which is the limit. Wait until a batch is final",
-                draft.name
-            )));
+            return Err(ClientError::refused(
+                message!(
+                    "you have {BATCH_SLOTS} open batches on {}, which is the limit",
+                    display_domain(&draft.name)
+                )
+                .step("Wait until a batch is final")
+                .joined(". "),
+            ));
         };
         let author = key.public().raw();
         let operations = operations.to_vec();
@@ -677,7 +679,7 @@ pub(crate) mod tests {
         };
         let check = |draft: Draft, own: u64, expect: &[&str], never: &str| {
             let page = PageReport { own_power: own, ..PageReport::example() };
-            let said = describe_exhausted_slots("ct", &draft, &page).to_string();
+            let said = describe_exhausted_slots("ct", &draft, &page).message().to_text();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
             assert!(!said.contains(never), "{said}");
         };
@@ -706,7 +708,7 @@ pub(crate) mod tests {
     fn a_name_that_several_chose_shows_all_their_keys() {
         let message = |keys: &[&str]| {
             let keys = keys.iter().map(|key| (*key).to_owned()).collect();
-            ActionError::UnconfirmedName { person: "fay".into(), keys }.to_string()
+            ActionError::UnconfirmedName { person: "fay".into(), keys }.message().to_text()
         };
         assert!(message(&["did:key:a"]).contains("`djdns key name fay did:key:a`"));
         let several = message(&["did:key:a", "did:key:b"]);

@@ -32,7 +32,11 @@ use djdns_api::{
     },
     timeline::{EventCards, LastChange, ProposedEntry, UnseenChanges},
 };
-use djdns_base::{id::Id, key::PublicKey, util::advice::Advice};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::message::{Message, Step},
+};
 use djdns_page::name::{Name, Owner};
 
 use super::{Client, NoteKind, Result, Risk, signing::KeyNames};
@@ -131,7 +135,7 @@ pub fn fetch_unseen_changes(
 pub struct PossiblyStaleInput<'a> {
     /// Begins the message, such as "this folder".
     pub subject: &'a str,
-    pub remedy: String,
+    pub remedy: Step,
     pub page: Id,
     pub name: &'a Name,
     pub author: Option<PublicKey>,
@@ -160,11 +164,11 @@ impl PossiblyStaleInput<'_> {
         let known = KeyNames::load(client);
         let reader = ReaderContext { people: known.people(), own: self.author };
         let fact = words![self.subject, " would undo changes ", whose];
-        let mut facts = Advice::from(fact.line(reader));
+        let mut facts = Message::new(fact.line(reader));
         for work in undone_work::describe_by_author(self.name, &undone) {
-            facts = facts.then(&words!["It undoes ", work].line(reader));
+            facts = facts.cause(words!["It undoes ", work].line(reader));
         }
-        let facts = facts.then(&self.remedy);
+        let facts = facts.step(self.remedy.clone());
 
         if is_given {
             client.show_note_of_kind(NoteKind::Result, &facts);

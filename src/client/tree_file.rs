@@ -12,7 +12,10 @@ use djdns_api::{
     limits::TREE_LINKS_MAX,
     page::ImportOutcome,
     report::ImportReport,
-    text::tree::{describe_omitted_pages, warn_of_unproved_subpages},
+    text::{
+        display_domain,
+        tree::{describe_omitted_pages, warn_of_unproved_subpages},
+    },
 };
 use djdns_base::{
     id::{Id, Kind},
@@ -157,7 +160,7 @@ fn import_tree_bundle(
 
     linked.extend(client.call(transfer::ReadBranch { page })?.0.into_iter().map(|(link, _)| link));
     if carried.outcome == ImportOutcome::Fork {
-        let name = &carried.page.name;
+        let name = display_domain(&carried.page.name);
         return Err(ClientError::refused(format!("{name} has another history on this machine")));
     }
     tree.pages.push(carried);

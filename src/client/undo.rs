@@ -10,7 +10,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::plural::format_count,
+    util::{message::message, plural::format_count},
 };
 use djdns_governance::reason::{Purpose, Reason};
 
@@ -86,10 +86,12 @@ impl Client {
         let UndoPlan { undo, is_own } = self.plan_undo(request)?;
         if (undo.proposal.id, undo.step.word()) != plan {
             let proposal = if request.proposal.is_some() { "the" } else { "your latest" };
-            return Err(ClientError::refused(format!(
-                "nothing was undone, because {proposal} proposal or its votes have just changed\n\
-                 Look at the proposal again"
-            )));
+            return Err(ClientError::refused(
+                message!(
+                    "nothing was undone, because {proposal} proposal or its votes have just changed"
+                )
+                .step("Look at the proposal again"),
+            ));
         }
 
         let author = PublicKey::admit(undo.proposal.author).map_err(ClientError::refused)?;
@@ -143,10 +145,10 @@ impl Client {
         }
         if left_out > 0 {
             let names = format_count(left_out, "name");
-            self.report_omission(format!(
-                "you have too many open proposals, so the undo leaves out {names}\n\
-                 Undo the change again when these proposals are final"
-            ));
+            self.report_omission(
+                message!("you have too many open proposals, so the undo leaves out {names}")
+                    .step("Undo the change again when these proposals are final"),
+            );
         }
         Ok(UndoOutcome { proposals, message: lines.join("\n") })
     }

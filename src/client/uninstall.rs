@@ -18,6 +18,7 @@ use djdns_api::{
         UninstallReport,
     },
 };
+use djdns_base::util::message::{message, step};
 use djdns_config::in_use;
 use djdns_daemon::{ports, ports::FallbackPorts};
 use djdns_os::{autostart, file_system, menu, permissions, platform::Platform, privileges};
@@ -93,7 +94,10 @@ impl Client {
 
         let clubs = self.new_sharing_connection().own_clubs();
         if let Err(error @ ClientError::OlderDaemon) = &clubs {
-            self.warn(format!("it is unknown whether you are a member of a club, because {error}"));
+            self.warn(
+                message!("it is unknown whether you are a member of a club, because ")
+                    .because(error.message()),
+            );
         }
         let clubs = clubs.unwrap_or_default();
         for (_, page) in &clubs {
@@ -116,10 +120,11 @@ impl Client {
     ) -> Result<UninstallReport> {
         let installation = self.inspect_installation(system)?;
         if installation.needs_root_first() {
-            return Err(ClientError::refused(format!(
-                "nothing was removed\n{NEEDS_ADMIN_MESSAGE}\nRun `{}`, then uninstall again",
-                installation.root_command()
-            )));
+            return Err(ClientError::refused(
+                message!("nothing was removed").cause(NEEDS_ADMIN_MESSAGE).step(
+                    step!("Run " ["{}", installation.root_command()] ", then uninstall again"),
+                ),
+            ));
         }
         let (removed, kept): (Vec<InstalledItem>, Vec<InstalledItem>) =
             installation.items.into_iter().partition(|item| item.will_be_removed(deleting));

@@ -505,7 +505,8 @@ mod tests {
         let check = |state, proposal_state, expect: &str| {
             let said =
                 vote_on_petition_error(&Petition { proposal_state, ..Petition::example(1, state) })
-                    .to_string();
+                    .message()
+                    .to_text();
             assert!(said.starts_with("`01010101` is a request, "), "{said}");
             assert!(said.ends_with(expect), "{said}");
         };

@@ -58,7 +58,7 @@ fn a_public_ending_is_replaced_on_request() {
     assert_eq!(club.zone(), format!("printer A 10.0.0.3\n{WWW}"));
 
     let replacing = format!("{IMPORT} --ending home.example.com");
-    club.says(&replacing, 1, "left out 1 name outside of ourclub.: vps.example.org");
+    club.says(&replacing, 1, "left out 1 name outside of ourclub: vps.example.org");
     let added = "films CNAME nas.ourclub.\nnas A 10.0.0.1\nprinter A 10.0.0.3\ntv A 10.0.0.2\n";
     assert_eq!(club.zone(), format!("{added}{WWW}"));
 

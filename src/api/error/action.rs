@@ -4,7 +4,11 @@
 
 use std::path::PathBuf;
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::message::{Message, Step},
+};
 use djdns_page::{
     entry::EntryRefusal,
     name::{Name, Owner},
@@ -31,7 +35,7 @@ pub enum ActionError {
     },
     DataDirUnusable {
         cause: String,
-        advice: Option<String>,
+        remedy: Option<Step>,
     },
     /// The user is not in the group of the system service. `user` is `None` if the account has no name.
     ServiceDenied {
@@ -42,7 +46,7 @@ pub enum ActionError {
         own_dir: Option<PathBuf>,
     },
     DaemonNotStarted {
-        cause: String,
+        cause: Message,
     },
     DaemonNotEnded,
     NoDaemonForLog,
@@ -180,7 +184,7 @@ pub enum ActionError {
     },
     ClaimWithoutParent {
         name: Name,
-        cause: String,
+        cause: Message,
     },
 
     // Proposals and petitions.
@@ -260,6 +264,7 @@ impl From<ActionError> for ClientError {
 }
 
 /// The proposal that gives every participant this many slots.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SlotIncreaseProposal {
     pub page: String,
     pub slots: u32,

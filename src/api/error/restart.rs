@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use djdns_base::util::message::Message;
+
 use super::client::ClientError;
 
 #[derive(Debug)]
@@ -17,7 +19,7 @@ pub enum RestartError {
     /// Only root can restart the service, and no program such as sudo is installed.
     NeedsRoot { command: Vec<String> },
     /// The daemon still runs, because a step before its restart has failed.
-    Failed { cause: String },
+    Failed { cause: Message },
     /// The command that restarts the service has failed.
     CommandFailed { command: Vec<String>, cause: String },
     /// The daemon has stopped, and the new daemon has failed.
@@ -27,7 +29,7 @@ pub enum RestartError {
     /// The service has started an old copy of the program again.
     StillOlder { running_program: Option<String> },
     /// The daemon has restarted, but the login's watcher keeps its old version.
-    WatcherNotReplaced { cause: String },
+    WatcherNotReplaced { cause: Message },
 }
 
 impl From<RestartError> for ClientError {

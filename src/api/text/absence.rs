@@ -6,7 +6,7 @@ use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{
-        message::{Message, Step, step},
+        message::{Message, Step, message, step},
         people::DisplayNames,
         plural::{format_count, format_percent, join_displayed, singular_or_plural},
     },
@@ -192,7 +192,9 @@ impl LockWarning {
             }
             LockRemedy::Vote => message
                 .cause("Their removal is proposed")
-                .step(step!("To see its votes: " ["djdns proposals {word}"]).action(RemedyPlace::Proposals(page.to_string())))
+                .step(step!(
+                    "To see its votes: " ["djdns proposals {word}"]
+                ).action(RemedyPlace::Proposals(page.to_string())))
                 .joined(". "),
             LockRemedy::ReplaceMachines => message.step(step!(
                 "A member whose machine is lost for good runs " ["djdns host {word} --old-node-lost"] " on another machine"
@@ -263,7 +265,10 @@ impl SilentVoters {
             return message;
         }
 
-        let renew = step!("If nothing else helps, move to a new page without them: " ["{}", active_renewal_command(page)]);
+        let renew = step!(
+            "If nothing else helps, move to a new page without them: "
+            ["{}", active_renewal_command(page)]
+        );
         message.step(renew.action(RemedyPlace::Renewal(page.to_string()))).cause(WHO_IS_KEPT)
     }
 
@@ -276,9 +281,9 @@ impl SilentVoters {
 
         let whom = if removed.len() < self.count { "the first of them" } else { "them" };
         let condition = if self.is_locked { " once enough votes are back" } else { "" };
-        let message = message.step(
-            step!("To remove {whom}{condition}: " ["{}", removal_command(page, &removed, people)]),
-        );
+        let message = message.step(step!(
+            "To remove {whom}{condition}: " ["{}", removal_command(page, &removed, people)]
+        ));
 
         let lenders: usize =
             self.strongest.iter().take(removed.len()).map(|voter| voter.lenders).sum();
@@ -303,16 +308,17 @@ pub const UNLENT_SEATS_NOTE: &str =
     "A member who has lent only the vote, and not the seat, is still needed to make changes final";
 
 /// Warns a lender if `min_voters` needs every participant. A lent vote adds power but no voter (G1).
-pub fn warn_if_all_must_vote(page: &Name, members: usize, min_voters: u32) -> Option<String> {
+pub fn warn_if_all_must_vote(page: &Name, members: usize, min_voters: u32) -> Option<Message> {
     if (min_voters as usize) < members {
         return None;
     }
 
-    Some(format!(
-        "every proposal on {} still needs your own vote\n\
-         A proposal needs {members} members who vote themselves. Add a member before you go away",
-        display_page_name(page)
-    ))
+    Some(
+        message!("every proposal on {} still needs your own vote", display_page_name(page))
+            .cause(format!("A proposal needs {members} members who vote themselves"))
+            .step("Add a member before you go away")
+            .joined(". "),
+    )
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::{fmt, path::Path};
 use djdns_base::{
     time::{Timestamp, date, lasted},
     util::{
-        advice::{Advice, advice, display_advice},
+        message::{Message, message, step, to_message},
         plural::format_count,
     },
 };
@@ -20,6 +20,7 @@ use crate::{
     error::client::ClientError,
     failure::Failure,
     limits::BLOCK_PAUSE_MAX,
+    problem::steps::RemedyPlace,
 };
 
 pub const NO_DAEMON_NOTE: &str = "no daemon is running, so this takes effect when djdns starts";
@@ -34,36 +35,42 @@ pub(super) fn format_time(time: Timestamp) -> String {
 }
 
 /// For a change that is saved, and that the daemon does not have after a reload.
-pub fn warn_of_other_settings(file: &Path) -> String {
-    format!(
-        "the running daemon does not use this change\n\
-         It is saved in {}, but the daemon reads another file, or a variable overrides the setting",
+pub fn warn_of_other_settings(file: &Path) -> Message {
+    message!("the running daemon does not use this change").cause(format!(
+        "It is saved in {}, but the daemon reads another file, or a variable overrides the setting",
         file.display()
-    )
+    ))
 }
 
 /// For a list that the daemon has accepted, and cannot use after all.
-pub fn warn_of_unused_list(list: &BlockList) -> String {
+pub fn warn_of_unused_list(list: &BlockList) -> Message {
     let cause = list.fault.as_ref().map_or_default(|fault| format!(": {fault}"));
-    format!("the list is saved, but not in use{cause}\n`djdns block update` tries again")
+    message!("the list is saved, but not in use{cause}")
+        .step(step!(["djdns block update"] " tries again").action(RemedyPlace::Blocking))
 }
 
-pub fn warn_of_answered_name(name: &Name) -> String {
-    format!(
-        "{} itself is not blocked, because a page, a local name or the hosts file answers it\n\
-         `djdns explain {}` shows which",
-        display_domain(name),
-        display_domain_ascii(name)
+pub fn warn_of_answered_name(name: &Name) -> Message {
+    message!(
+        "{} itself is not blocked, because a page, a local name or the hosts file answers it",
+        display_domain(name)
+    )
+    .step(
+        step!(["djdns explain {}", display_domain_ascii(name)] " shows which")
+            .action(RemedyPlace::Explanation(name.clone())),
     )
 }
 
-pub fn warn_of_hidden_wildcard(name: &Name) -> String {
-    format!(
-        "{} now goes to the upstream resolvers, and no longer gets the records of your local wildcard\n\
-         Lists never block local names. To undo this: `djdns block remove {}`",
-        display_domain(name),
-        display_domain_ascii(name)
+pub fn warn_of_hidden_wildcard(name: &Name) -> Message {
+    message!(
+        "{} now goes to the upstream resolvers, and no longer gets the records of your local wildcard",
+        display_domain(name)
     )
+    .cause("Lists never block local names")
+    .step(
+        step!("To undo this: " ["djdns block remove {}", display_domain_ascii(name)])
+            .action(RemedyPlace::Blocking),
+    )
+    .joined(". ")
 }
 
 pub fn warn_of_exposed_query(file: &Path) -> String {
@@ -73,13 +80,17 @@ pub fn warn_of_exposed_query(file: &Path) -> String {
     )
 }
 
-pub fn warn_of_copy(original: &Path, copy: &Path) -> String {
-    format!(
-        "the daemon uses a copy of this file, because it cannot read the files of other accounts\n\
-         The copy is {}. After you change the original, run `djdns block add {}` again",
-        copy.display(),
-        shell_quote(original.display())
+pub fn warn_of_copy(original: &Path, copy: &Path) -> Message {
+    message!(
+        "the daemon uses a copy of this file, because it cannot read the files of other accounts"
     )
+    .cause(format!("The copy is {}", copy.display()))
+    .step(step!(
+        "After you change the original, run "
+        ["djdns block add {}", shell_quote(original.display())]
+        " again"
+    ))
+    .joined(". ")
 }
 
 impl fmt::Display for BlockListCounts {
@@ -158,61 +169,65 @@ impl fmt::Display for BlockChange {
     }
 }
 
-display_advice!(BlockError);
+to_message!(BlockError);
 
 impl BlockError {
-    pub fn advice(&self) -> Advice {
+    pub fn message(&self) -> Message {
         match self {
-            BlockError::NeitherFileNorName { word } if !word.contains('.') => advice!(
-                "`{word}` is not a command, a file or a whole name";
-                "`djdns block --help` lists the commands. To block all names that end in it, write `{word}.`"
-            ),
-            BlockError::NeitherFileNorName { word } => advice!(
-                "there is no file `{word}`, and it does not look like a name of the internet";
-                "To block it as a name, end it with a dot: `djdns block add {}`",
-                shell_quote(format!("{word}."))
-            ),
-            BlockError::BothFileAndName { word } => advice!(
-                "`{word}` is both a name and a file in this directory";
-                "Write `{word}.` for the name, or `./{word}` for the file"
-            ),
+            BlockError::NeitherFileNorName { word } if !word.contains('.') => {
+                message!("`{word}` is not a command, a file or a whole name")
+                    .step(step!(["djdns block --help"] " lists the commands"))
+                    .step(format!("To block all names that end in it, write `{word}.`"))
+                    .joined(". ")
+            }
+            BlockError::NeitherFileNorName { word } => message!(
+                "there is no file `{word}`, and it does not look like a name of the internet"
+            )
+            .step(step!(
+                "To block it as a name, end it with a dot: "
+                ["djdns block add {}", shell_quote(format!("{word}."))]
+            )),
+            BlockError::BothFileAndName { word } => {
+                message!("`{word}` is both a name and a file in this directory")
+                    .step(format!("Write `{word}.` for the name, or `./{word}` for the file"))
+            }
             BlockError::NoFile { typed } => {
                 let host = typed.split('/').next().unwrap_or_default();
                 let may_be_url = host != typed && host.trim_start_matches('.').contains('.');
-                advice!("there is no file {typed}").then(if may_be_url {
-                    "If you mean a URL, begin it with https://"
-                } else {
-                    ""
-                })
+                message!("there is no file {typed}")
+                    .step(may_be_url.then(|| step!("If you mean a URL, begin it with https://")))
             }
             BlockError::NotAdded { source, fault, host } => {
                 let hint = match host {
-                    Some(host) => format!(
-                        "To block the site itself: `djdns block add {}`",
-                        display_domain_ascii(host)
+                    Some(host) => step!(
+                        "To block the site itself: "
+                        ["djdns block add {}", display_domain_ascii(host)]
                     ),
-                    None => fault.hint().unwrap_or_default().to_owned(),
+                    None => fault.hint().unwrap_or_default().into(),
                 };
-                advice!("the list was not added"; "{source}: {fault}").then(&hint)
+                message!("the list was not added"; "{source}: {fault}").step(hint)
             }
-            BlockError::NotUpdated { failed } => advice!(
-                "{} could not be updated", format_count(*failed, "blocklist");
-                "Earlier versions stay in use, and djdns tries again by itself"
-            ),
+            BlockError::NotUpdated { failed } => {
+                message!("{} could not be updated", format_count(*failed, "blocklist"))
+                    .cause("Earlier versions stay in use, and djdns tries again by itself")
+            }
             BlockError::NotListed { entry, name: None } => {
-                advice!("{entry} is not one of your blocklists"; "`djdns block list` shows them")
+                message!("{entry} is not one of your blocklists")
+                    .step(step!(["djdns block list"] " shows them").action(RemedyPlace::Blocking))
             }
-            BlockError::NotListed { entry, name: Some(name) } => advice!(
-                "{entry} is not one of your blocks, exceptions or lists";
-                "If a list or the block of a domain covers it, run `djdns block allow {}`",
-                display_domain_ascii(name)
-            ),
-            BlockError::SharedOverride { name, setting } => advice!(
-                "{} is blocked by an override that has further names", display_domain(name);
-                "To remove all of them: `djdns config unset {}`", shell_quote(setting)
-            ),
+            BlockError::NotListed { entry, name: Some(name) } => {
+                message!("{entry} is not one of your blocks, exceptions or lists").step(step!(
+                    "If a list or the block of a domain covers it, run "
+                    ["djdns block allow {}", display_domain_ascii(name)]
+                ))
+            }
+            BlockError::SharedOverride { name, setting } => message!(
+                "{} is blocked by an override that has further names",
+                display_domain(name)
+            )
+            .step(step!("To remove all of them: " ["djdns config unset {}", shell_quote(setting)])),
             BlockError::PauseDuration => {
-                advice!("a pause lasts from 1 second to {}", lasted(BLOCK_PAUSE_MAX.as_secs()))
+                message!("a pause lasts from 1 second to {}", lasted(BLOCK_PAUSE_MAX.as_secs()))
             }
         }
     }

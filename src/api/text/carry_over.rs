@@ -72,12 +72,14 @@ pub(crate) fn move_items(pages: &PageReplacement, left: &[PageBoundItem]) -> Opt
 }
 
 /// Says that this machine seals a successor in place of the member's earlier sealing machine.
-pub fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> String {
-    format!(
-        "this machine seals the new page for you, because your sealing machine does not have it yet\n\
-         Once that machine has the page, hand over with `djdns host {} --node {sealer}`",
-        page.short()
+pub fn describe_sealer_replaced(page: Id, sealer: &PublicKey) -> Message {
+    message!(
+        "this machine seals the new page for you, because your sealing machine does not have it yet"
     )
+    .step(step!(
+        "Once that machine has the page, hand over with "
+        ["djdns host {} --node {sealer}", page.short()]
+    ))
 }
 
 /// What a renaming leaves to people.

@@ -1,7 +1,5 @@
 //! The question after a data directory was copied, and the results of its answers.
 
-use std::fmt::Display;
-
 use djdns_base::util::{
     message::{Message, message, step},
     plural::format_count,
@@ -14,13 +12,18 @@ use crate::{
     problem::steps::RemedyStep,
 };
 
-pub const REPLACED_OLD_MACHINE_NOTE: &str = "this machine has taken the place of the old machine\n\
-    Never start djdns there again. Delete its copy of the data, or both machines can fork your pages";
+pub fn describe_replaced_machine() -> Message {
+    message!("this machine has taken the place of the old machine")
+        .step("Never start djdns there again. Delete its copy of the data, or both machines can fork your pages")
+}
 
-pub const ADDITIONAL_MACHINE_NOTE: &str = "this machine now has a node key of its own\n\
-    The old machine keeps the sealing, the claimed names and the shared services. `djdns host`, `djdns name claim` and \
-    `djdns share` move them here\n\
-    It lacks the changes since the copy, so connect it to this machine before you change anything there";
+pub fn describe_additional_machine() -> Message {
+    message!("this machine now has a node key of its own")
+        .cause("The old machine keeps the sealing, the claimed names and the shared services")
+        .step(step!(["djdns host"] ", " ["djdns name claim"] " and " ["djdns share"] " move them here"))
+        .joined(". ")
+        .cause("It lacks the changes since the copy, so connect it to this machine before you change anything there")
+}
 
 pub const RESTART_BY_HAND: &str =
     "your answer is stored. Restart djdns yourself, and run this command again";
@@ -65,9 +68,9 @@ pub(crate) fn describe_pending_step(question: &CopyQuestion) -> Message {
     }
 }
 
-pub fn describe_machine_not_listed(club: &Name, cause: impl Display) -> String {
+pub fn describe_machine_not_listed(club: &Name, cause: &Message) -> Message {
     let club = quote_page_name(club);
-    format!(
-        "this machine is not one of your machines in {club} yet\n{cause}\nThen run `djdns machines add {club}`"
-    )
+    message!("this machine is not one of your machines in {club} yet")
+        .then(cause)
+        .step(step!("Then run "["djdns machines add {club}"]))
 }

@@ -3,7 +3,11 @@
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::{advice::Advice, people::DisplayNames, plural::format_count},
+    util::{
+        message::{Message, Step, message, step},
+        people::DisplayNames,
+        plural::format_count,
+    },
 };
 use djdns_governance::known_seal::KnownSeal;
 use djdns_page::{
@@ -51,31 +55,32 @@ pub fn founding_notice(
     progress: &FoundingProgress<'_>,
     is_ending: bool,
     people: &DisplayNames,
-) -> String {
+) -> Message {
     let FoundingProgress { page, friends, admitted, is_open, .. } = *progress;
     let founder = people.person(&progress.founder);
     let page_name = quote_page_name(page);
     let without_node: Vec<String> =
         progress.without_node.iter().map(|key| people.person(key)).collect();
 
-    let next = if !is_ending && is_open && admitted < friends as usize {
-        format!("{admitted} of {} admitted so far", format_count(friends, "friend"))
+    let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
+    let fact = message!("{} is being founded, and {founder} {rule}", display_page_name(page));
+    let notice = if !is_ending && is_open && admitted < friends as usize {
+        fact.cause(format!("{admitted} of {} admitted so far", format_count(friends, "friend")))
     } else if !is_ending {
-        format!("The founder ends the founding with `djdns admit {page_name} --done`")
+        fact.step(step!("The founder ends the founding with "["djdns admit {page_name} --done"]))
     } else if without_node.is_empty() {
-        "All votes become equal about a minute after a friend has voted for that, while the founder's machine is on".to_owned()
+        fact.cause("All votes become equal about a minute after a friend has voted for that, while the founder's machine is on")
     } else {
-        format!(
+        fact.cause(format!(
             "All votes become equal once these friends have opened djdns again: {}",
             without_node.join(", ")
-        )
+        ))
     };
-    let rule = if is_open { "decides alone" } else { "still has the deciding vote" };
-    format!("{} is being founded, and {founder} {rule}. {next}", display_page_name(page))
+    notice.joined(". ")
 }
 
 /// The warning before a page is founded whose sites can have no https. `None` for other names, and for reverse zones.
-pub fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
+pub fn warn_if_https_impossible(name: &Name) -> Option<Message> {
     let top = name.labels().next_back()?;
 
     // A page cannot have a name below `localhost` at all.
@@ -90,28 +95,32 @@ pub fn warn_if_https_impossible(name: &Name) -> Option<Advice> {
         }
         None => "Browsers accept no certificate for a name with this ending".to_owned(),
     };
-    Some(Advice::new(
-        format!("djdns can never give https to the sites of {page}"),
-        format!(
-            "{cause}\n\
-             A browser opens its sites and services only with `djdns open` or through a public gateway, and not by their names\n\
-             To rename a page later, every member has to switch. A made-up name, such as ourclub, has no such limit"
-        ),
-    ))
-}
-
-/// Why a page with so many founders is refused. `signers` of them would have to sign its first seal.
-pub fn explain_too_many_founders(founders: usize, signers: usize) -> String {
-    format!(
-        "nothing was founded, because a page with {founders} founders could never make a change final\n\
-         Its first seal has to hold the settings of {signers} members, and about 90,000 fit\n\
-         A page grows by votes: found it with fewer members, and admit the others after its first seal, \
-         with `djdns admit` or `djdns propose PAGE participant add`"
+    Some(
+        message!("djdns can never give https to the sites of {page}")
+            .cause(cause)
+            .step(step!(
+                "A browser opens its sites and services only with "
+                ["djdns open"]
+                " or through a public gateway, and not by their names"
+            ))
+            .cause("To rename a page later, every member has to switch. A made-up name, such as ourclub, has no such limit"),
     )
 }
 
+/// Why a page with so many founders is refused. `signers` of them would have to sign its first seal.
+pub fn explain_too_many_founders(founders: usize, signers: usize) -> Message {
+    message!("nothing was founded, because a page with {founders} founders could never make a change final")
+        .cause(format!("Its first seal has to hold the settings of {signers} members, and about 90,000 fit"))
+        .step(step!(
+            "A page grows by votes: found it with fewer members, and admit the others after its first seal, with "
+            ["djdns admit"]
+            " or "
+            ["djdns propose PAGE participant add"]
+        ))
+}
+
 /// How to follow the root page that an invitation offers.
-pub fn suggest_following_root(page: Id, seal: Option<KnownSeal>) -> String {
+pub fn suggest_following_root(page: Id, seal: Option<KnownSeal>) -> Step {
     let seal = seal.map_or_default(|seal| format!(" {seal}"));
-    format!("To follow it: `djdns page join . {page}{seal}`")
+    step!("To follow it: "["djdns page join . {page}{seal}"])
 }

@@ -1,6 +1,7 @@
 //! Says what an incremental bundle has changed, and where the next file should go (S10).
 
 use djdns_base::util::{
+    message::{Message, message, step},
     people::DisplayNames,
     plural::{format_count, join_displayed},
 };
@@ -72,23 +73,32 @@ fn describe_sealed_changes(sealed: &SealedChanges, height: u64) -> String {
 }
 
 /// Why this machine has not signed, and what helps.
-pub fn explain_not_signing(report: &IncrementReport) -> Option<String> {
+pub fn explain_not_signing(report: &IncrementReport) -> Option<Message> {
     let page = display_page_name(&report.name);
     let explanation = match report.silence.as_ref()? {
-        NotSigningReason::HeldBack(problem) => return Some(problem.to_string()),
-        NotSigningReason::Restored => format!(
-            "Its data was restored or copied, so it may have forgotten what it has signed\n\
-             It signs again once djdns runs here and connects to other machines of {page}\n\
-             If that is impossible and the old machine is gone, import the whole page into a new data directory, \
-             and run `djdns host {} --old-node-lost` there",
-            page_selector(report)
-        ),
-        NotSigningReason::MayBeCopy => format!(
-            "Windows cannot show whether its data is an old copy, which may lack what it has signed\n\
-             It signs while djdns runs here, once it has connected to another machine of {page}"
-        ),
+        NotSigningReason::HeldBack(problem) => {
+            return Some(problem.message(&DisplayNames::unnamed()));
+        }
+        NotSigningReason::Restored => {
+            message!("Its data was restored or copied, so it may have forgotten what it has signed")
+                .cause(format!("It signs again once djdns runs here and connects to other machines of {page}"))
+                .step(step!(
+                    "If that is impossible and the old machine is gone, import the whole page into a new data directory, and run "
+                    ["djdns host {} --old-node-lost", page_selector(report)]
+                    " there"
+                ))
+        }
+        NotSigningReason::MayBeCopy => {
+            message!("Windows cannot show whether its data is an old copy, which may lack what it has signed")
+                .cause(format!(
+                    "It signs while djdns runs here, once it has connected to another machine of {page}"
+                ))
+        }
     };
-    Some(format!("this machine passes signatures on, but signs no seal from a file\n{explanation}"))
+    Some(
+        message!("this machine passes signatures on, but signs no seal from a file")
+            .then(explanation),
+    )
 }
 
 /// Whose machine the file should visit next, and its substitutes.

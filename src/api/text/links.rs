@@ -10,6 +10,7 @@ use super::{
     display_domain, display_domain_ascii, display_page_name,
     sentence::words,
     shell_word::{quote_page_name, shell_quote},
+    steps,
 };
 use crate::{
     links::{CheckedLink, KnownSealChange, LinkCheck, LinkDefect},
@@ -128,24 +129,23 @@ pub fn link_command(verb: &str, name: &Name, page: Id) -> String {
 }
 
 /// Says how the parent of the page `name` was asked for the new link.
-pub fn describe_link_requested(name: &Name, id: Id, is_proposed: bool) -> String {
+pub fn describe_link_requested(name: &Name, id: Id, is_proposed: bool) -> Message {
     let parent = format_parent_name(name);
     if is_proposed {
-        format!("the new link is proposed in {parent} as operation {id}")
+        message!("the new link is proposed in {parent} as operation {}", id.short())
     } else {
-        format!("{parent} is asked for the new link\nSee `djdns request status {}`", id.short())
+        message!("{parent} is asked for the new link").step(steps::see_request(id))
     }
 }
 
 /// Says that a newer known seal was requested without a command for it.
-pub fn describe_seal_requested(name: &Name, request: Id) -> String {
-    format!(
-        "{} is asked for a newer known seal of {}, which protects new readers\n\
-         See `djdns request status {}`",
+pub fn describe_seal_requested(name: &Name, request: Id) -> Message {
+    message!(
+        "{} is asked for a newer known seal of {}, which protects new readers",
         format_parent_name(name),
-        display_domain(name),
-        request.short()
+        display_domain(name)
     )
+    .step(steps::see_request(request))
 }
 
 /// Asks a member of both pages whether she proposes a newer known seal.
@@ -172,6 +172,9 @@ pub(crate) fn describe_outdated_link(link: &OutdatedLink) -> Message {
 }
 
 pub(crate) fn ask_parent(page: &Name) -> Step {
-    step!("If no other member has asked for the new link yet, run " ["djdns page ask-parent {}", quote_page_name(page)])
-        .action(RemedyStep::AskForLink { page: page.to_string() })
+    step!(
+        "If no other member has asked for the new link yet, run "
+        ["djdns page ask-parent {}", quote_page_name(page)]
+    )
+    .action(RemedyStep::AskForLink { page: page.to_string() })
 }

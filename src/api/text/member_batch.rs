@@ -4,7 +4,7 @@ use djdns_base::{
     key::PublicKey,
     time::lasted,
     util::{
-        advice::{Advice, advice},
+        message::{Message, message},
         people::DisplayNames,
         plural::{join_displayed, singular_or_plural},
     },
@@ -100,7 +100,7 @@ pub fn removals_proposed(members: &[PublicKey], open: usize, people: &DisplayNam
 }
 
 /// Says that some people do not fit into a batch. With `more_slots`, the author's slots are the reason.
-pub fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advice {
+pub fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Message {
     let who = format!(
         "{} more {} to wait",
         format_number(people),
@@ -109,23 +109,25 @@ pub fn waiting(people: usize, more_slots: Option<&SlotIncreaseProposal>) -> Advi
     let again = "Do this again when these changes are final";
 
     match more_slots {
-        Some(more_slots) => advice!(
-            "each person takes one of your free slots, so {who}";
-            "{again}. For larger batches, propose more slots at that time: {more_slots}"
-        ),
-        None => advice!(
-            "one vote covers at most {} people, so {who}", format_number(ROSTER_BATCH_MAX);
-            "{again}"
-        ),
+        Some(more_slots) => message!("each person takes one of your free slots, so {who}")
+            .step(again)
+            .step(more_slots.step("For larger batches, propose more slots at that time: "))
+            .joined(". "),
+        None => {
+            message!("one vote covers at most {} people, so {who}", format_number(ROSTER_BATCH_MAX))
+                .step(again)
+        }
     }
 }
 
 /// Says that the author's earlier removals take all of her slots.
-pub fn waiting_for_slots(people: usize) -> Advice {
-    advice!(
-        "your open proposals take all of your slots, so {} more {} to wait", format_number(people), singular_or_plural(people, "has", "have");
-        "Do this again when these proposals are final"
+pub fn waiting_for_slots(people: usize) -> Message {
+    message!(
+        "your open proposals take all of your slots, so {} more {} to wait",
+        format_number(people),
+        singular_or_plural(people, "has", "have")
     )
+    .step("Do this again when these proposals are final")
 }
 
 #[cfg(test)]

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_base::util::{
+    message::{Message, Step, message, step},
+    plural::{format_count, singular_or_plural},
+};
 use djdns_page::name::Name;
 
 use super::{
@@ -13,25 +16,22 @@ use super::{
 pub const SUPPORTED_FORMATS_HINT: &str = "djdns reads zone files, hosts files, and the local names of Pi-hole, dnsmasq and Unbound\n\
      The simplest format has an IP address and a name on each line, such as `192.168.1.20 nas`";
 
-pub fn describe_unknown_format(file: &Path) -> String {
-    format!("{} is in a format that djdns does not read\n{SUPPORTED_FORMATS_HINT}", file.display())
+pub fn describe_unknown_format(file: &Path) -> Message {
+    message!("{} is in a format that djdns does not read", file.display())
+        .cause(SUPPORTED_FORMATS_HINT)
 }
 
 /// For a list of names where only a zone file works.
-pub fn explain_zone_file_required(file: &Path, format: &str, page: &Name) -> String {
-    format!(
-        "{} is {format}, but this command reads only zone files\nA member of the page can add its names with `{}`",
-        file.display(),
-        import_command(page, file)
+pub fn explain_zone_file_required(file: &Path, format: &str, page: &Name) -> Message {
+    message!("{} is {format}, but this command reads only zone files", file.display()).step(
+        step!("A member of the page can add its names with " ["{}", import_command(page, file)]),
     )
 }
 
 /// For a configuration in which the options that djdns reads give no name.
-pub fn describe_no_names_found(file: &Path, format: &str, options: &str) -> String {
-    format!(
-        "{} is {format} without local names\ndjdns reads {options}, and ignores blocked names",
-        file.display()
-    )
+pub fn describe_no_names_found(file: &Path, format: &str, options: &str) -> Message {
+    message!("{} is {format} without local names", file.display())
+        .cause(format!("djdns reads {options}, and ignores blocked names"))
 }
 
 pub fn suffix_prompt(ending: &Name, count: usize, before: &Name, after: &Name) -> String {
@@ -45,12 +45,10 @@ pub fn suffix_prompt(ending: &Name, count: usize, before: &Name, after: &Name) -
     )
 }
 
-pub fn suggest_suffix_option(ending: &Name, page: &Name, file: &Path) -> String {
-    format!(
-        "To replace their ending with {}: `{} --ending {}`",
-        display_domain(page),
-        import_command(page, file),
-        quote_page_name(ending)
+pub fn suggest_suffix_option(ending: &Name, page: &Name, file: &Path) -> Step {
+    step!(
+        ("To replace their ending with {}: ", display_domain(page))
+        ["{} --ending {}", import_command(page, file), quote_page_name(ending)]
     )
 }
 

@@ -21,8 +21,10 @@ use crate::{
 const RESUME_COMMAND: &str = "djdns key replace --resume";
 
 /// Says which pages a replacement covers.
-pub const OTHER_PAGES_NOTE: &str = "this covers only the pages on this machine\n\
-     Add each other club or registry in which you have a vote or a name, and djdns replaces the key there too";
+pub fn warn_of_other_pages() -> Message {
+    message!("this covers only the pages on this machine")
+        .step("Add each other club or registry in which you have a vote or a name, and djdns replaces the key there too")
+}
 
 impl OldKeyProblem {
     pub fn message(&self) -> Message {
@@ -42,7 +44,11 @@ impl OldKeyProblem {
                 };
                 let names: Vec<String> =
                     names.iter().map(display_domain).filter(|name| name != selector).collect();
-                let held = if names.is_empty() { String::new() } else { format!("That machine has {}", names.join(", ")) };
+                let held = if names.is_empty() {
+                    String::new()
+                } else {
+                    format!("That machine has {}", names.join(", "))
+                };
 
                 Message::new(fact)
                     .cause(held)
@@ -55,9 +61,12 @@ impl OldKeyProblem {
             }
             OldKeyProblem::Unsearched(page) => {
                 let word = quote_page_name(page);
-                message!("your old key may own names in {}, whose light copy cannot be searched", display_page_name(page))
-                    .step(step!("Run " ["djdns page follow {word} --whole"] ", and djdns hands such names over"))
-                    .step(step!("If it owns none, run " ["{RESUME_COMMAND} --keep {word}"]))
+                message!(
+                    "your old key may own names in {}, whose light copy cannot be searched",
+                    display_page_name(page)
+                )
+                .step(step!("Run " ["djdns page follow {word} --whole"] ", and djdns hands such names over"))
+                .step(step!("If it owns none, run " ["{RESUME_COMMAND} --keep {word}"]))
             }
             OldKeyProblem::Unchecked { cause } => {
                 message!("djdns cannot check what your old key can still do: {}", sanitize(cause))
@@ -76,13 +85,15 @@ impl OldKeyProblem {
 }
 
 /// Says that an agent of this machine has stopped taking tasks from the old key or a stolen machine.
-pub fn describe_agent_revocation(agent: &str, new: &PublicKey) -> String {
-    format!(
-        "your agent {} no longer takes tasks from your old key or a stolen machine\n\
-         To admit your new key, name its senders again with `djdns agent restrict {} --only-from {new}`",
-        sanitize(agent),
-        shell_quote(agent)
+pub fn describe_agent_revocation(agent: &str, new: &PublicKey) -> Message {
+    message!(
+        "your agent {} no longer takes tasks from your old key or a stolen machine",
+        sanitize(agent)
     )
+    .step(step!(
+        "To admit your new key, name its senders again with "
+        ["djdns agent restrict {} --only-from {new}", shell_quote(agent)]
+    ))
 }
 
 fn describe_remaining_access(grant: &AccessGrant) -> String {
@@ -126,7 +137,10 @@ fn advise_on_grant(fact: Message, grant: &AccessGrant, is_begun: bool) -> Messag
 
     match (&grant.right, grant.right.revocation_method()) {
         (GrantedRight::AgentTasks { agent }, _) => {
-            fact.step(step!("Name its senders again with " ["djdns agent restrict {} --only-from KEY", shell_quote(agent)]))
+            fact.step(step!(
+                "Name its senders again with "
+                ["djdns agent restrict {} --only-from KEY", shell_quote(agent)]
+            ))
         }
         (GrantedRight::Gateway { service, .. }, _) => fact.step(step!(
             "Run " ["djdns unshare {} --no-propose", quote_page_name(service)] ", and share the service without that gateway"
@@ -143,7 +157,11 @@ fn advise_on_grant(fact: Message, grant: &AccessGrant, is_begun: bool) -> Messag
             .cause("A vote has to take the name back")
             .step(again)
             .joined(". ")
-            .step(step!("Afterwards, " ["djdns name claim {}", quote_page_name(name)] " claims it for this machine")),
+            .step(step!(
+                "Afterwards, "
+                ["djdns name claim {}", quote_page_name(name)]
+                " claims it for this machine"
+            )),
         _ => fact.cause("A vote has to end that").step(again).joined(". "),
     }
 }

@@ -1,8 +1,9 @@
 //! The sentences about portal mode.
 
-use std::fmt::{self, Display, Formatter};
-
-use djdns_base::time::lasted;
+use djdns_base::{
+    time::lasted,
+    util::message::{Message, message, step, to_message},
+};
 
 use crate::{
     limits::PORTAL_DURATION_MAX,
@@ -27,30 +28,28 @@ impl PortalMode {
     }
 }
 
-impl Display for PortalError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(PortalError);
+
+impl PortalError {
+    pub fn message(&self) -> Message {
         match self {
-            PortalError::Duration => write!(
-                f,
-                "portal mode lasts between 1 second and {}\n\
-                 Give a duration such as 90s or 10m. To extend it, run the command again",
+            PortalError::Duration => message!(
+                "portal mode lasts between 1 second and {}",
                 lasted(PORTAL_DURATION_MAX.as_secs())
-            ),
-            PortalError::NoResolver => write!(
-                f,
-                "this network has announced no resolver, so portal mode has none to use\n\
-                 Connect to the network, wait a few seconds, and try again"
-            ),
-            PortalError::NotNeeded => write!(
-                f,
-                "portal mode is not needed: public names already go to this network's resolver, unchecked\n\
-                 To find the login page, open any http:// address in the browser"
-            ),
-            PortalError::Denied => write!(
-                f,
-                "this machine's nameserver is a service of another user, which you may not control\n\
-                 Run the command with sudo, as in `sudo djdns portal`"
-            ),
+            )
+            .step("Give a duration such as 90s or 10m. To extend it, run the command again"),
+            PortalError::NoResolver => {
+                message!("this network has announced no resolver, so portal mode has none to use")
+                    .step("Connect to the network, wait a few seconds, and try again")
+            }
+            PortalError::NotNeeded => {
+                message!("portal mode is not needed: public names already go to this network's resolver, unchecked")
+                    .step("To find the login page, open any http:// address in the browser")
+            }
+            PortalError::Denied => message!(
+                "this machine's nameserver is a service of another user, which you may not control"
+            )
+            .step(step!("Run the command with sudo, as in " ["sudo djdns portal"])),
         }
     }
 }

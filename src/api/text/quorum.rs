@@ -9,7 +9,7 @@ use djdns_base::{
     },
 };
 
-use super::{display_domain, shell_word::shell_quote};
+use super::{display_domain, shell_word::shell_quote, steps};
 use crate::quorum::{
     AlternativeSigners, NextSigner, ParticipantSample, QuorumObstacle, QuorumShortfall,
     QuorumWarning, SealProgress,
@@ -48,11 +48,7 @@ pub fn describe_quorum_warning(warning: &QuorumWarning, people: &DisplayNames) -
         }
         QuorumWarning::AllNeeded { page, participants } => message!(
             "after this change, changes of {} become final only once the nodes of all {participants} participants have signed",
-            display_domain(page);
-            "They need not be on together"
-        )
-        .step(step!(["djdns status"] " says whose turn it is"))
-        .joined(": "),
+            display_domain(page)).step(steps::see_whose_turn("They")),
     }
 }
 
@@ -106,7 +102,11 @@ fn suggest_remedies(obstacle: &QuorumObstacle, people: &DisplayNames) -> Vec<Ste
             "if a node is permanently lost, have its participant run " ["djdns host {name} --old-node-lost"] " on another machine"
         );
         remedies.push(replace.and(obstacle.can_remove_lost.then(|| {
-            step!(", or vote them out with " ["djdns propose {name} participant remove KEY"] " once enough other nodes can sign")
+            step!(
+                ", or vote them out with "
+                ["djdns propose {name} participant remove KEY"]
+                " once enough other nodes can sign"
+            )
         })));
     }
     remedies

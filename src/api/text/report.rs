@@ -10,7 +10,7 @@ use djdns_base::{
     },
 };
 
-use super::{shell_word::shell_quote, steps};
+use super::{display_domain, shell_word::shell_quote, steps};
 use crate::{
     freshness::{FreshnessReason, PageFreshness},
     page::{AwaitedSeal, FetchState, JoinProgress, PageCopyState, PageDamage},
@@ -74,9 +74,7 @@ impl JoinProgress {
     pub fn message(&self) -> Message {
         use JoinProgress::*;
         match self {
-            LightCopy => {
-                message!("a light copy is here. Peers send its names when queries need them")
-            }
+            LightCopy => message!("a light copy is here. Peers send its names when queries need them"),
             Fetched { is_in_sync: true } => message!("the page is here, and is kept in sync"),
             Fetched { is_in_sync: false } => {
                 message!("the page is here. Its open proposals are still being fetched")
@@ -86,7 +84,7 @@ impl JoinProgress {
             }
             Delayed { trusted_as: None, cause } => message!("{cause}"),
             Delayed { trusted_as: Some(name), cause } => {
-                message!("{cause}"; "Names below {name} do not resolve until then")
+                message!("{cause}"; "Names below {} do not resolve until then", display_domain(name))
                     .joined(". ")
                     .step(step!(["djdns page forget {name} --untrust"] " withdraws the trust"))
                     .joined(". ")
@@ -103,24 +101,25 @@ impl JoinProgress {
     }
 }
 
-impl Display for PageCopyState {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+display_message!(PageCopyState);
+
+impl PageCopyState {
+    pub fn message(&self) -> Message {
         use PageCopyState::*;
         match self {
-            Light => write!(f, "a light copy"),
-            LightOnceFetched => write!(f, "a light copy, once it is fetched"),
-            Shrunk => write!(f, "a light copy. The whole page is deleted here"),
-            Whole => write!(f, "the whole page"),
-            WholeOnceFetched(None) => write!(f, "the whole page, once it is fetched"),
-            WholeOnceFetched(Some(progress)) => write!(
-                f,
-                "the whole page, once it is fetched: {progress}\nThe light copy answers until then"
-            ),
-            AlreadyWhole(name) => write!(
-                f,
-                "{name} is here already, and stays whole\nTo shrink it: `djdns page follow {} --light`",
-                shell_quote(name)
-            ),
+            Light => message!("a light copy"),
+            LightOnceFetched => message!("a light copy, once it is fetched"),
+            Shrunk => message!("a light copy").cause("The whole page is deleted here").joined(". "),
+            Whole => message!("the whole page"),
+            WholeOnceFetched(None) => message!("the whole page, once it is fetched"),
+            WholeOnceFetched(Some(progress)) => message!("the whole page, once it is fetched: ")
+                .because(progress.message())
+                .cause("The light copy answers until then"),
+            AlreadyWhole(name) => {
+                message!("{} is here already, and stays whole", display_domain(name)).step(
+                    step!("To shrink it: " ["djdns page follow {} --light", shell_quote(name)]),
+                )
+            }
         }
     }
 }

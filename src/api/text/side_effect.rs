@@ -1,7 +1,7 @@
 //! The sentences about what a change does to the answers of other names.
 
 use djdns_base::util::{
-    advice::Advice,
+    message::{Message, step},
     people::DisplayNames,
     plural::{join_displayed, singular_or_plural},
 };
@@ -45,25 +45,31 @@ impl SideEffect {
     }
 
     /// The warning for the author of the change. `None` if nothing is lost.
-    pub fn to_warning(&self) -> Option<Advice> {
+    pub fn to_warning(&self) -> Option<Message> {
+        let warning = Message::new(self.to_text());
         let remedy = match self.kind {
             _ if !self.kind.is_loss() => return None,
             SideEffectKind::WildcardLost { .. } => {
-                "A wildcard answers only for unused names. `djdns add` gives a name records of its own"
+                return Some(
+                    warning
+                        .cause("A wildcard answers only for unused names")
+                        .step(step!(["djdns add"] " gives a name records of its own"))
+                        .joined(". "),
+                );
             }
             SideEffectKind::Hidden { by: RecordType::PAGE, .. }
             | SideEffectKind::Unchecked { .. } => {
-                "To keep these records, add them to the linked page"
+                step!("To keep these records, add them to the linked page")
             }
             SideEffectKind::Hidden { .. } => {
-                "To keep these records, add them where that record leads"
+                step!("To keep these records, add them where that record leads")
             }
             SideEffectKind::DeadTarget { .. } => {
-                "Give the target records of its own with `djdns set`"
+                step!("Give the target records of its own with "["djdns set"])
             }
-            _ => "`djdns explain NAME` shows the answer of a name",
+            _ => step!(["djdns explain NAME"] " shows the answer of a name"),
         };
-        Some(Advice::new(self.to_text(), remedy.to_owned()))
+        Some(warning.step(remedy))
     }
 
     fn describe(&self) -> RichText {

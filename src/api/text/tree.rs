@@ -151,34 +151,35 @@ pub(crate) fn explain_missing_linked_page(
 }
 
 pub(crate) fn describe_stale_pages(count: usize) -> Message {
-    message!("{} of your followed trees may be outdated", format_count(count, "page"); "Their names still resolve")
-        .step(list_tree())
-        .joined(". ")
+    message!("{} of your followed trees may be outdated", format_count(count, "page"); "Their names still resolve").step(list_tree()).joined(". ")
 }
 
 /// Says that a list or a file is incomplete.
-pub fn describe_omitted_pages(what: &str, count: usize, top: &Name) -> String {
-    format!(
-        "the {what} leaves out {} that {} not stored whole. To fetch all: `djdns page follow {} --tree`",
+pub fn describe_omitted_pages(what: &str, count: usize, top: &Name) -> Message {
+    message!(
+        "the {what} leaves out {} that {} not stored whole",
         format_count(count, "linked page"),
-        singular_or_plural(count, "is", "are"),
-        quote_page_name(top)
+        singular_or_plural(count, "is", "are")
     )
+    .step(step!("To fetch all: " ["djdns page follow {} --tree", quote_page_name(top)]))
+    .joined(". ")
 }
 
 /// Warns that a reader will refuse some subpages in the file of a tree. `names` is not empty.
-pub fn warn_of_unproved_subpages(names: &[Name]) -> String {
+pub fn warn_of_unproved_subpages(names: &[Name]) -> Message {
     /// Choice: a line.
     const NAMES_MAX: usize = 5;
 
     let shown: Vec<String> =
         names.iter().take(NAMES_MAX).map(|name| quote_page_name(name).to_string()).collect();
-    format!(
-        "readers will refuse {} of this file, and the pages below: {}{}\n\
-         The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another\n\
-         `djdns status` names a contradiction. `djdns page follow PAGE --history whole` fetches the history for a bundle",
+    message!(
+        "readers will refuse {} of this file, and the pages below: {}{}",
         format_count(names.len(), "page"),
         shown.join(", "),
         if names.len() > NAMES_MAX { ", …" } else { "" }
     )
+    .cause("The stored copy does not prove the known seal in its link. It may be behind, lack that history, or have another")
+    .step(step!(["djdns status"] " names a contradiction"))
+    .step(step!(["djdns page follow PAGE --history whole"] " fetches the history for a bundle"))
+    .joined(". ")
 }

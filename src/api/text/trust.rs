@@ -12,7 +12,7 @@ use djdns_base::{
 };
 use djdns_governance::known_seal::KnownSeal;
 
-use super::{display_domain, links::format_parent_name, shell_word::quote_page_name};
+use super::{display_domain, links::format_parent_name, shell_word::quote_page_name, steps};
 use crate::{
     problem::{
         Remedy,
@@ -46,16 +46,23 @@ impl TrustProblem {
                 "The peers are behind or have another history, or the link is wrong. The search continues"
             )
             .step(
-                step!("If a member's machine is online, ask her for an invitation, and run " ["djdns join LINE --only-follow"])
-                    .action(RemedyPlace::Joining),
+                step!(
+                    "If a member's machine is online, ask her for an invitation, and run "
+                    ["djdns join LINE --only-follow"]
+                )
+                .action(RemedyPlace::Joining),
             )
             .step(Step::button(RemedyStep::ForgetPage { page })),
             TrustFault::Unproved { known, is_from_link: false } => message!(
                 "no peer proves the known seal {} of {name}", abbreviate_known_seal(*known);
                 "The peers are behind or have another history, or the seal is wrong. The search continues"
             )
-            .step(step!("If a member's machine is online, ask her for a new invitation").action(RemedyPlace::Joining))
-            .step(step!(["djdns page forget {id} --untrust"] " ends the search").action(RemedyStep::ForgetPage { page }))
+            .step(step!(
+                "If a member's machine is online, ask her for a new invitation"
+            ).action(RemedyPlace::Joining))
+            .step(step!(
+                ["djdns page forget {id} --untrust"] " ends the search"
+            ).action(RemedyStep::ForgetPage { page }))
             .joined(". "),
             TrustFault::NotInBundle(known) => message!(
                 "the bundle of {name} is refused: it does not prove the known seal {}", abbreviate_known_seal(*known);
@@ -97,15 +104,20 @@ impl TrustProblem {
                     HistoryGapCause::NoSource => message
                         .and("no connected peer has sent these seals")
                         .step(
-                            step!("Let a machine that has them connect, or run " ["djdns page export {id} --format bundle -o FILE"])
-                                .and(Remedy::CarryPage.to_step(" there and "))
-                                .and(" here"),
+                            step!(
+                                "Let a machine that has them connect, or run "
+                                ["djdns page export {id} --format bundle -o FILE"]
+                            )
+                            .and(Remedy::CarryPage.to_step(" there and "))
+                            .and(" here"),
                         )
                         .step(Step::button(do_without)),
                     HistoryGapCause::TooLarge => message
                         .and("what a peer has sent for these seals exceeds the size limit")
                         .step(Remedy::CarryPage.to_step("Import them with "))
-                        .step(step!("do without them: " ["djdns page follow {id} --history recent"]).action(do_without))
+                        .step(step!(
+                            "do without them: " ["djdns page follow {id} --history recent"]
+                        ).action(do_without))
                         .joined(", or "),
                     HistoryGapCause::NoSpace => message
                         .and("the disk has no space for these seals")
@@ -119,7 +131,9 @@ impl TrustProblem {
                 format_signers(&found.signers, people), found.cause
             )
             .step("Tell the other members, and check the names")
-            .step(step!(["djdns page renew {id}"] " continues the club on a new page").action(RemedyPlace::Renewal(page.to_string())))
+            .step(step!(
+                ["djdns page renew {id}"] " continues the club on a new page"
+            ).action(RemedyPlace::Renewal(page.to_string())))
             .joined(". "),
             TrustFault::WeakLink(weakness) => {
                 let cause = match weakness {
@@ -165,22 +179,20 @@ pub fn format_height_ranges(ranges: &[RangeInclusive<u64>]) -> String {
 }
 
 /// What the user has to know before a known seal replaces the stored history.
-pub fn warn_before_history_switch(copy: &KnownSealComparison) -> String {
-    format!(
-        "the known seal belongs to another history of {} than this machine has\n\
-         A former member can sign such a history, so check the seal with members you know.\n\
-         Replacing deletes the stored history. To keep a copy: `djdns page export {} --format bundle -o FILE`",
-        display_domain(&copy.name),
-        copy.page.short()
+pub fn warn_before_history_switch(copy: &KnownSealComparison) -> Message {
+    message!(
+        "the known seal belongs to another history of {} than this machine has",
+        display_domain(&copy.name)
     )
+    .cause("A former member can sign such a history, so check the seal with members you know.")
+    .cause("Replacing deletes the stored history")
+    .step(steps::export_copy("To keep a copy: ", &copy.page.short()))
+    .joined(". ")
 }
 
 /// What a user loses who chooses a seal that contradicts her history.
-pub fn warn_before_seal_choice(page: &str, height: u64) -> String {
-    format!(
-        "choosing this seal deletes this machine's seals from height {height} on\n\
-         Changes that only those seals made final are lost.\n\
-         To keep a copy: `djdns page export {} --format bundle -o FILE`",
-        super::shell_word::shell_quote(page)
-    )
+pub fn warn_before_seal_choice(page: &str, height: u64) -> Message {
+    message!("choosing this seal deletes this machine's seals from height {height} on")
+        .cause("Changes that only those seals made final are lost.")
+        .step(steps::export_copy("To keep a copy: ", page))
 }

@@ -1,6 +1,9 @@
 //! Says what undoing a proposal does, or why that is impossible.
 
-use djdns_base::util::plural::singular_or_plural;
+use djdns_base::util::{
+    message::{Message, Step, message, step},
+    plural::singular_or_plural,
+};
 use djdns_page::record::RecordType;
 
 use super::{
@@ -98,7 +101,7 @@ impl UndoCandidate {
     }
 
     /// Why the user cannot take a proposal back that has not passed, with what she can do instead. `is_own`: she is its author.
-    pub fn obstacle(&self, is_own: bool) -> Option<String> {
+    pub fn obstacle(&self, is_own: bool) -> Option<Message> {
         let is_open = matches!(self.step, UndoStep::Withdraw | UndoStep::VoteAgainst);
         if !is_open && self.step != UndoStep::Impossible(UndoBlocker::NeverPassed) {
             return None;
@@ -107,45 +110,50 @@ impl UndoCandidate {
         let id = self.proposal.shown_id().short();
         let club = quote_page_name(&self.proposal.page.name);
         match self.proposal.withdrawal {
-            Some(WithdrawalKind::Replaced) => Some(format!(
-                "Its author has replaced it by a correction.\n`djdns proposals {club}` shows the open proposals"
-            )),
+            Some(WithdrawalKind::Replaced) => Some(
+                message!("Its author has replaced it by a correction.")
+                    .step(step!(["djdns proposals {club}"] " shows the open proposals")),
+            ),
             Some(WithdrawalKind::TakenBack) if is_own => {
-                Some("You have already taken it back.".to_owned())
+                Some(message!("You have already taken it back."))
             }
-            Some(WithdrawalKind::TakenBack) if self.proposal.votes.is_some() => Some(format!(
-                "Its author has already taken it back.\nTo vote against it: `djdns vote {id} --reject`"
-            )),
-            _ if is_open && !is_own => Some(format!(
-                "It is still open, and only its author can take it back.\n\
-                 To vote against it: `djdns vote {id} --reject`. To take back your vote: `djdns vote {id} --withdraw`"
-            )),
+            Some(WithdrawalKind::TakenBack) if self.proposal.votes.is_some() => Some(
+                message!("Its author has already taken it back.")
+                    .step(step!("To vote against it: "["djdns vote {id} --reject"])),
+            ),
+            _ if is_open && !is_own => Some(
+                message!("It is still open, and only its author can take it back.")
+                    .step(step!("To vote against it: "["djdns vote {id} --reject"]))
+                    .step(step!("To take back your vote: "["djdns vote {id} --withdraw"]))
+                    .joined(". "),
+            ),
             _ => None,
         }
     }
 
     /// The command that helps if undoing is impossible, in a sentence.
-    pub fn remedy(&self) -> Option<String> {
+    pub fn remedy(&self) -> Option<Step> {
         let UndoStep::Impossible(hindrance) = &self.step else { return None };
         let club = quote_page_name(&self.proposal.page.name);
         let id = self.proposal.shown_id().short();
         Some(match hindrance {
             UndoBlocker::NeverPassed | UndoBlocker::AlreadyUndone => return None,
             UndoBlocker::ChangedSince(Some(later)) => {
-                format!(
-                    "That proposal is {0}, which `djdns proposals {0}` shows. `djdns set` makes a new change",
-                    later.short()
+                step!(
+                    ("That proposal is {}, which ", later.short())
+                    ["djdns proposals {}", later.short()]
+                    " shows. "
+                    ["djdns set"]
+                    " makes a new change"
                 )
             }
             UndoBlocker::ChangedSince(None) | UndoBlocker::HistoryMissing => {
-                format!(
-                    "`djdns page history {club}` shows the changes, and `djdns set` makes a new change"
-                )
+                step!(["djdns page history {club}"] " shows the changes, and " ["djdns set"] " makes a new change")
             }
-            UndoBlocker::Admitted(_) => format!("`djdns people {club} remove NAME` proposes that"),
-            UndoBlocker::Removed(_) => format!("`djdns invite {club}` prints an invitation"),
+            UndoBlocker::Admitted(_) => step!(["djdns people {club} remove NAME"] " proposes that"),
+            UndoBlocker::Removed(_) => step!(["djdns invite {club}"] " prints an invitation"),
             UndoBlocker::NotNames => {
-                format!("`djdns propose {club} revert {id}` shows the command for that")
+                step!(["djdns propose {club} revert {id}"] " shows the command for that")
             }
         })
     }

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{Step, step},
+    plural::format_count,
+};
 use djdns_os::platform::Platform;
 
 use super::{plain_text::sanitize, shell_word::shell_quote};
@@ -46,22 +49,26 @@ impl InstalledItem {
     }
 
     /// How the user removes a program that djdns cannot remove.
-    pub fn remedy(&self) -> Option<String> {
+    pub fn remedy(&self) -> Option<Step> {
         let path = shell_quote(self.path.as_deref()?.display());
         Some(match self.obstacle? {
             RemovalObstacle::NeedsRoot if self.kind == InstalledItemKind::Menu => {
-                format!("To remove the entry, run `sudo rm {path}`")
+                step!("To remove the entry, run "["sudo rm {path}"])
             }
-            RemovalObstacle::NeedsRoot => format!("To delete the program, run `sudo rm {path}`"),
+            RemovalObstacle::NeedsRoot => step!("To delete the program, run "["sudo rm {path}"]),
             RemovalObstacle::Packaged => {
-                "To remove its package, run `sudo apt remove djdns`".to_owned()
+                step!("To remove its package, run "["sudo apt remove djdns"])
             }
-            RemovalObstacle::SystemService => format!(
-                "A system service uses the program. Run `sudo systemctl disable --now djdns.service djdns.socket`, then `sudo rm {path}`"
-            ),
+            RemovalObstacle::SystemService => {
+                step!(
+                    "A system service uses the program. Run "
+                    ["sudo systemctl disable --now djdns.service djdns.socket"]
+                    ", then "
+                    ["sudo rm {path}"]
+                )
+            }
             RemovalObstacle::Running => {
-                "Windows deletes no running program. Delete that file when djdns has ended"
-                    .to_owned()
+                step!("Windows deletes no running program. Delete that file when djdns has ended")
             }
         })
     }
@@ -90,7 +97,7 @@ impl UninstallReport {
         let mut lines = vec![first.to_owned()];
         for item in &self.kept {
             lines.push(format!("Kept: {}", item.to_line()));
-            lines.extend(item.remedy());
+            lines.extend(item.remedy().map(|step| step.to_text()));
         }
         let foreign = |path: &Path| {
             sanitize(&format!("Kept, because djdns did not write it: {}", path.display()))

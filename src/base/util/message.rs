@@ -106,6 +106,13 @@ impl ToMessage for &Message {
     }
 }
 
+/// A hint that only says what to do is a message without a fact.
+impl ToMessage for Step {
+    fn to_message(&self) -> Message {
+        Message::default().step(self.clone())
+    }
+}
+
 /// Implements [`ToMessage`] with the type's method `message`. Such a type cannot have `Display`, so it always keeps its steps.
 #[macro_export]
 macro_rules! to_message {

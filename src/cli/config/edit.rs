@@ -1,6 +1,7 @@
 //! `djdns config get`, `set` and `unset`.
 
 use djdns_api::{problem::ProblemKind, text::shell_word::shell_quote};
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, Result,
     settings_file::{SettingChange, SettingsFile},
@@ -20,7 +21,12 @@ pub(crate) struct ConfigEditJson {
 
 fn parse_setting_name(text: &str) -> Result<SettingName> {
     SettingName::parse(text).map_err(|why| {
-        ClientError::invalid(format!("{why}\n`djdns config show --details` lists the settings. `rules.DOMAIN SERVER` forwards a domain"))
+        ClientError::invalid(
+            message!("{why}")
+                .step(step!(["djdns config show --details"] " lists the settings"))
+                .cause("`rules.DOMAIN SERVER` forwards a domain")
+                .joined(". "),
+        )
     })
 }
 
@@ -59,10 +65,10 @@ pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> 
     for (name, value) in pairs.unwrap_or_else(|| vec![(&words[0], &values)]) {
         let name = parse_setting_name(name)?;
         if has_several_values && name.takes_one_value() {
-            return Err(ClientError::invalid(format!(
-                "{name} takes only one value\n\
-                 Put a value with spaces in quotes. To change several settings, write each as SETTING=VALUE"
-            )));
+            return Err(ClientError::invalid(
+                message!("{name} takes only one value")
+                    .step("Put a value with spaces in quotes. To change several settings, write each as SETTING=VALUE"),
+            ));
         }
 
         let is_flag = rows
@@ -70,9 +76,11 @@ pub(super) fn set(context: &mut CommandContext, words: &[String]) -> Result<()> 
             .any(|row| name.matches_row(&row.name) && row.value.concat().parse::<bool>().is_ok());
         let value = match value.trim() {
             "" => {
-                return Err(ClientError::invalid(format!(
-                    "the value of {name} is missing. For its default: `djdns config unset {name}`"
-                )));
+                return Err(ClientError::invalid(
+                    message!("the value of {name} is missing")
+                        .step(step!("For its default: "["djdns config unset {name}"]))
+                        .joined(". "),
+                ));
             }
             "on" | "yes" if is_flag => "true",
             "off" | "no" if is_flag => "false",
@@ -100,9 +108,8 @@ pub(super) fn unset(context: &mut CommandContext, names: &[String]) -> Result<()
     let text = djdns_config::file::read_text(&path).unwrap_or_default();
     for (name, _) in &changes {
         if let Some(entry) = name.find_overlapping_entry(&text) {
-            context.warn(format!(
-                "another entry still applies to {name}\nTo remove that entry: `djdns config unset {}`",
-                shell_quote(entry)
+            context.warn(message!("another entry still applies to {name}").step(
+                step!("To remove that entry: " ["djdns config unset {}", shell_quote(entry)]),
             ));
         }
     }
@@ -132,7 +139,7 @@ fn change_settings(context: &mut CommandContext, changes: &[SettingChange<'_>]) 
 /// Makes a running daemon read the file, and says what has no effect yet.
 fn reload_daemon(context: &mut CommandContext) -> Result<()> {
     if let Err(remark) = context.check_config(None) {
-        context.warn(remark);
+        context.warn(remark.message());
     }
     if context.require_daemon().is_err() {
         context.show_note("it takes effect when djdns starts");
@@ -144,7 +151,7 @@ fn reload_daemon(context: &mut CommandContext) -> Result<()> {
     match problems.iter().find(|problem| {
         matches!(problem.kind, ProblemKind::Setting(SettingProblem::RestartNeeded { .. }))
     }) {
-        Some(restart) => context.warn(restart),
+        Some(restart) => context.warn_of_problem(restart),
         None => context.show_note("the daemon has read its configuration again. Its own options and variables override the file"),
     }
     Ok(())

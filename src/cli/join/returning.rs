@@ -4,8 +4,9 @@ use std::io::{self, IsTerminal};
 
 use clap::Args;
 use djdns_api::text::{
-    display_domain, recovery::describe_restored_machine, shell_word::quote_page_name,
+    display_domain, recovery::describe_restored_machine, shell_word::quote_page_name, steps,
 };
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, JoinOptions, JoinRequest, MemberMachine, PublicKey, QuestionKind, Result,
     SecretText, TrustedPage, gone_machines,
@@ -41,9 +42,9 @@ pub(crate) fn reject_code_in_arguments(arguments: &[String]) -> Result<()> {
         return Ok(());
     }
     Err(ClientError::invalid(
-        "a recovery code must not be an argument, where other programs can read it\n\
-         Remove this command from your shell's history\n\
-         Run `djdns join INVITATION --recover`, which asks for the code",
+        message!("a recovery code must not be an argument, where other programs can read it")
+            .step("Remove this command from your shell's history")
+            .step(steps::recover_key("Run ").and(", which asks for the code")),
     ))
 }
 
@@ -135,9 +136,10 @@ impl RejoinArgs {
         let club = display_domain(&trusted.name);
         let page = trusted.page;
         if self.old_machine_gone {
-            return Err(ClientError::refused(format!(
-                "this machine has no key of a member of {club}\nAdd --recover to use your recovery code"
-            )));
+            return Err(ClientError::refused(
+                message!("this machine has no key of a member of {club}")
+                    .step(step!("Add " {"--recover"} " to use your recovery code")),
+            ));
         }
         let named = options
             .key
@@ -161,9 +163,10 @@ impl RejoinArgs {
             let lost = match namesakes[..] {
                 [member] if self.lost_key => member,
                 [] if self.lost_key => {
-                    return Err(ClientError::not_found(format!(
-                        "{club} has no member called `{name}`\nGive your name in the club with --name"
-                    )));
+                    return Err(ClientError::not_found(
+                        message!("{club} has no member called `{name}`")
+                            .step(step!("Give your name in the club with " {"--name"})),
+                    ));
                 }
                 [] => return context.request_to_join(trusted, &options),
                 _ if context.may_ask(QuestionKind::Dialogue) => {
@@ -176,15 +179,22 @@ impl RejoinArgs {
                     }
                 }
                 _ if self.lost_key => {
-                    return Err(ClientError::refused(format!(
-                        "several members of {club} are called {name}\nRun this command on a terminal, to choose among them"
-                    )));
+                    return Err(ClientError::refused(
+                        message!("several members of {club} are called {name}")
+                            .step("Run this command on a terminal, to choose among them"),
+                    ));
                 }
                 _ => {
-                    context.show_note(format!(
-                        "warning: {taken}, so you ask to become a second {name}\n\
-                         If you are that member, run this command again with --recover and your recovery code, or with --lost-key"
-                    ));
+                    context.show_note(
+                        message!("warning: {taken}, so you ask to become a second {name}").step(
+                            step!(
+                                "If you are that member, run this command again with "
+                                {"--recover"}
+                                " and your recovery code, or with "
+                                {"--lost-key"}
+                            ),
+                        ),
+                    );
                     return context.request_to_join(trusted, &options);
                 }
             };
@@ -250,26 +260,34 @@ impl RejoinArgs {
                 }
             }
         } else if is_one_gone {
-            return Err(ClientError::refused(format!(
-                "you have several other machines in {club}\nRun this command on a terminal, to say which machine is gone"
-            )));
+            return Err(ClientError::refused(
+                message!("you have several other machines in {club}")
+                    .step("Run this command on a terminal, to say which machine is gone"),
+            ));
         }
         let list = context.restore_member(trusted.page, member, &lost)?;
         context.show_note(describe_restored_machine(&list));
         if !lost.is_empty() {
-            context.show_note("if the old machine was stolen, its key can still vote as you. Run `djdns key replace`");
+            context.show_note(
+                message!("if the old machine was stolen, its key can still vote as you")
+                    .step(step!("Run "["djdns key replace"]))
+                    .joined(". "),
+            );
         } else if !others.is_empty() && !is_known && !context.may_ask(QuestionKind::Dialogue) {
-            context.show_note("if your old machine is gone for good, run this command again with --old-machine-gone");
+            context.show_note(step!(
+                "if your old machine is gone for good, run this command again with "
+                {"--old-machine-gone"}
+            ));
         }
         Ok(())
     }
 }
 
 fn page_not_arrived_error(trusted: &TrustedPage, remedy: &str) -> ClientError {
-    ClientError::refused(format!(
-        "{} has not arrived on this machine yet\n{remedy} while the machine of another member is on",
-        display_domain(&trusted.name)
-    ))
+    ClientError::refused(
+        message!("{} has not arrived on this machine yet", display_domain(&trusted.name))
+            .cause(format!("{remedy} while the machine of another member is on")),
+    )
 }
 
 /// Asks "is this you?" about each member who has the user's name.

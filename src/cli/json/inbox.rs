@@ -34,7 +34,7 @@ impl<'a> From<&'a Inbox> for InboxJson<'a> {
         InboxJson {
             key: inbox.key,
             pages: to_json_reports(&inbox.pages),
-            unsealed: obstacles.map(|advice| advice.to_string()).collect(),
+            unsealed: obstacles.map(|advice| advice.to_text()).collect(),
             unhosted: &inbox.unhosted,
             removed: &inbox.removed,
             offered: &inbox.offered,

@@ -1,5 +1,6 @@
 //! Passphrases: from `$DJDNS_PASSPHRASE`, or typed on the terminal without being shown.
 
+use djdns_base::util::message::message;
 use djdns_client::{ClientError, Result, session::read_env_var};
 use djdns_os::terminal;
 use zeroize::Zeroizing;
@@ -47,7 +48,9 @@ fn from_environment() -> Result<Option<Zeroizing<String>>> {
 fn prompt_hidden(prompt: &str) -> Result<Zeroizing<String>> {
     let no_terminal = |_| {
         ClientError::refused(
-            "this key needs a passphrase, and there is no terminal for the prompt. Set $DJDNS_PASSPHRASE",
+            message!("this key needs a passphrase, and there is no terminal for the prompt")
+                .step("Set $DJDNS_PASSPHRASE")
+                .joined(". "),
         )
     };
     let tty = terminal::open().map_err(no_terminal)?;

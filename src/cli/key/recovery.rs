@@ -5,8 +5,9 @@ use std::io::{self, IsTerminal};
 use djdns_api::{
     grants::GrantedRight,
     old_key::OldKeyProblem,
-    text::{old_key::OTHER_PAGES_NOTE, shell_word::quote_page_name},
+    text::{old_key::warn_of_other_pages, shell_word::quote_page_name, steps},
 };
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, KeyProposal, QuestionKind, ReplacedKey, Result,
     keys::{copies, retired::review::TheftAnswers},
@@ -60,8 +61,9 @@ pub(crate) fn print_recovery_code(context: &mut CommandContext, name: Option<&st
     out.print(&code.code)?;
     out.print("\n")?;
     context.show_note(
-        "anyone who has the code can vote as you, so show it to no one\n\
-         On a new machine, run `djdns join INVITATION --recover` with any invitation to your club",
+        message!("anyone who has the code can vote as you, so show it to no one").step(
+            steps::recover_key("On a new machine, run ").and(" with any invitation to your club"),
+        ),
     );
     Ok(())
 }
@@ -93,19 +95,23 @@ pub(crate) fn replace_key(
     }
 
     print_replacement_report(context, &proposals)?;
-    context.show_note(OTHER_PAGES_NOTE);
+    context.show_note(warn_of_other_pages());
     let next = if is_only_member(context, &proposals) {
-        "the old key can vote until the change is final".to_owned()
+        message!("the old key can vote until the change is final")
     } else {
-        format!(
-            "tell the other members in person or by phone that your new key begins with {}\n\
-             They vote in `djdns inbox`. The old key can vote until the change is final",
+        message!(
+            "tell the other members in person or by phone that your new key begins with {}",
             new.key.stub()
         )
+        .step(step!("They vote in "["djdns inbox"]))
+        .cause("The old key can vote until the change is final")
+        .joined(". ")
     };
-    context.show_note(format!(
-        "{next}\nThe new key has a new recovery code. Write it down: `djdns key code`"
-    ));
+    context.show_note(
+        next.cause("The new key has a new recovery code")
+            .step(step!("Write it down: "["djdns key code"]))
+            .joined(". "),
+    );
     Ok(())
 }
 
@@ -144,7 +150,7 @@ fn proposals_to_json(proposals: &[KeyProposal]) -> Vec<KeyProposalJson> {
 }
 
 fn remaining_problems_json(context: &mut CommandContext) -> Vec<String> {
-    context.old_key_problems().iter().map(|problem| problem.advice().fact).collect()
+    context.old_key_problems().iter().map(|problem| problem.message().fact).collect()
 }
 
 /// Prints the proposals of the new key, the machines that it keeps, and what else is left.
@@ -156,20 +162,22 @@ pub(crate) fn print_replacement_report(
         let club = quote_page_name(&proposal.page);
         output::print(&format!("you proposed to replace your key in {club}\n"))?;
         if proposal.needs_other_machine {
-            context.show_note(format!(
-                "warning: {club} cannot make this final without your other machine\n\
-                 If that machine is gone for good, run `djdns host {club} --old-node-lost`"
-            ));
+            context.show_note(
+                message!("warning: {club} cannot make this final without your other machine")
+                    .step(step!("If that machine is gone for good, run " ["djdns host {club} --old-node-lost"])),
+            );
         }
     }
 
     let kept = context.retained_machine_names();
     if !kept.is_empty() {
-        context.show_note(format!(
-            "your new key keeps your other machines: {}\n\
-             To vote there, run `djdns join INVITATION --recover` with the new recovery code",
-            output::sanitize(&kept.join(", "))
-        ));
+        context.show_note(
+            message!(
+                "your new key keeps your other machines: {}",
+                output::sanitize(&kept.join(", "))
+            )
+            .step(steps::recover_key("To vote there, run ").and(" with the new recovery code")),
+        );
     }
 
     let problems = context.old_key_problems();
@@ -177,7 +185,7 @@ pub(crate) fn print_replacement_report(
         let is_reported = matches!(problem, OldKeyProblem::Remains { grant, is_begun: true }
             if matches!(grant.right, GrantedRight::Vote { .. }));
         if !is_reported {
-            context.show_note(problem.advice());
+            context.show_note(problem.message());
         }
     }
     if problems.is_empty() {
@@ -206,16 +214,26 @@ pub(crate) fn print_reminders(context: &mut CommandContext) {
     }
     for (page, ..) in early {
         if let Some((_, name)) = context.find_unsent_join_request(page) {
-            context.show_note(format!(
-                "note: your request to join was not sent, because a member is called {name} too\n\
-                 Run `djdns join` with the invitation again, which asks whether that member is you"
-            ));
+            context.show_note(
+                message!(
+                    "note: your request to join was not sent, because a member is called {name} too"
+                )
+                .step(step!(
+                    "Run "
+                    ["djdns join"]
+                    " with the invitation again, which asks whether that member is you"
+                )),
+            );
         }
     }
     if is_read && let Some(key) = context.find_key_without_backup() {
         context.show_note(
-            "note: your key has no copy yet, so you would lose your vote with this machine\n\
-             Run `djdns key code`, and write the recovery code on paper. This is the only reminder",
+            message!(
+                "note: your key has no copy yet, so you would lose your vote with this machine"
+            )
+            .step(step!("Run " ["djdns key code"] ", and write the recovery code on paper"))
+            .cause("This is the only reminder")
+            .joined(". "),
         );
         copies::stop_reminding(context, key);
     }

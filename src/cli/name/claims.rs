@@ -5,7 +5,10 @@ use std::net::IpAddr;
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
-use djdns_base::util::people::DisplayNames;
+use djdns_base::util::{
+    message::{Message, message, step},
+    people::DisplayNames,
+};
 use djdns_client::{
     ClaimOptions, ClaimState, ClaimedName, FollowedName, Name, Proposal, ReleaseOptions, Result,
     Scope,
@@ -154,11 +157,13 @@ impl ClaimCommand {
                 return output::print_json(&ClaimedNameJson::new(&claimed));
             }
             output::print(&format!("{}\n", claimed.page))?;
-            context.show_note(format!(
-                "{name} is a page that this machine changes without votes, and it resolves here\n\
-                 For octoDNS, external-dns or nsupdate: `djdns name secret {name}`\n\
-                 For other machines: `djdns page invite {name}`"
-            ));
+            context.show_note(
+                message!(
+                    "{name} is a page that this machine changes without votes, and it resolves here"
+                )
+                .step(step!("For octoDNS, external-dns or nsupdate: "["djdns name secret {name}"]))
+                .step(step!("For other machines: "["djdns page invite {name}"])),
+            );
             return Ok(());
         }
         let options = ClaimOptions { key: self.author.key, reason: self.reason };
@@ -180,20 +185,25 @@ impl ClaimCommand {
             output::print(&format!("{id}\n"))?;
         }
         let state = match (claim.claimed.state, proposal, petition) {
-            (ClaimState::Granted, ..) => format!("{name} belongs to this machine"),
-            (_, Some(id), _) => format!(
-                "{name} belongs to this machine once enough participants run `djdns vote {parent} {}`",
-                id.short()
-            ),
-            _ => format!(
-                "the participants of {parent} get your request for {name}. `djdns request status` shows their decision"
-            ),
+            (ClaimState::Granted, ..) => message!("{name} belongs to this machine"),
+            (_, Some(id), _) => Message::default().step(step!(
+                "{name} belongs to this machine once enough participants run "
+                ["djdns vote {parent} {}", id.short()]
+            )),
+            _ => message!("the participants of {parent} get your request for {name}")
+                .step(step!(["djdns request status"] " shows their decision"))
+                .joined(". "),
         };
-        context.show_note(format!(
-            "{state}\nTo give it this machine's public address: `djdns name follow {name}`\n\
-             Or its address in the local network: `djdns name follow {name} --lan`\n\
-             For a router or an ACME client: `djdns name secret {name}`"
-        ));
+        context.show_note(
+            state
+                .step(step!(
+                    "To give it this machine's public address: "["djdns name follow {name}"]
+                ))
+                .step(step!(
+                    "Or its address in the local network: "["djdns name follow {name} --lan"]
+                ))
+                .step(step!("For a router or an ACME client: "["djdns name secret {name}"])),
+        );
         Ok(())
     }
 }
@@ -207,7 +217,9 @@ impl ListClaimsCommand {
         }
         if names.is_empty() {
             context.show_note(
-                "this machine has claimed no names. `djdns name claim NAME` claims a name",
+                message!("this machine has claimed no names")
+                    .step(step!(["djdns name claim NAME"] " claims a name"))
+                    .joined(". "),
             );
             return Ok(());
         }
@@ -282,7 +294,7 @@ impl FollowAddressCommand {
         output::print(&format!("{} follows {which}{list}\n", self.name))?;
         warn_of_follow_problem(context, followed);
         if !has_daemon {
-            context.show_note("note: the records are set once `djdns serve` runs");
+            context.show_note(step!("note: the records are set once " ["djdns serve"] " runs"));
         }
         if matches!(claimed.state, ClaimState::Waiting | ClaimState::NotGranted) {
             context.show_note(format!(
@@ -314,19 +326,22 @@ impl ReleaseCommand {
                 propose::describe_proposal_state(proposal, &DisplayNames::unnamed())
             ));
             if proposal.votes_needed.is_some() {
-                context.show_note(format!(
-                    "Participants approve with `djdns vote {parent} {}`",
-                    id.short()
-                ));
+                context.show_note(
+                    step!("Participants approve with " ["djdns vote {parent} {}", id.short()]),
+                );
             }
         }
         let page = release.released.page.short();
         match release.released.state {
-            ClaimState::Trusted => context.show_note(format!(
-                "Its page still resolves here. `djdns page forget {page} --untrust` removes it"
-            )),
-            ClaimState::Granted | ClaimState::Waiting => context.show_note(format!(
-                "When no link leads to its empty page any more, `djdns page forget {page}` removes that page"
+            ClaimState::Trusted => context.show_note(
+                message!("Its page still resolves here")
+                    .step(step!(["djdns page forget {page} --untrust"] " removes it"))
+                    .joined(". "),
+            ),
+            ClaimState::Granted | ClaimState::Waiting => context.show_note(step!(
+                "When no link leads to its empty page any more, "
+                ["djdns page forget {page}"]
+                " removes that page"
             )),
             ClaimState::NotGranted => {}
         }

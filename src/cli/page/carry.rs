@@ -7,9 +7,15 @@ use clap::Args;
 use djdns_api::{
     page::ImportOutcome,
     report::{ImportReport, PageSummary},
-    text::{display_domain_ascii, shell_word::shell_quote},
+    text::{display_domain_ascii, shell_word::shell_quote, steps},
 };
-use djdns_base::{id::Id, util::plural::format_count};
+use djdns_base::{
+    id::Id,
+    util::{
+        message::{Message, message, step},
+        plural::format_count,
+    },
+};
 use djdns_client::{
     ClientError, Result,
     bundle::{check_page_id, import_incremental_bundle},
@@ -54,13 +60,15 @@ impl ImportBundleCommand {
         let Some(bytes) = zone::read_if_header_matches(&self.file, bundle::is_bundle)? else {
             if self.file.as_os_str() == "-" {
                 return Err(ClientError::refused(
-                    "standard input is not a bundle\nIf noise has damaged its beginning, ask for the same file again",
+                    message!("standard input is not a bundle")
+                        .step("If noise has damaged its beginning, ask for the same file again"),
                 ));
             }
-            return Err(ClientError::refused(format!(
-                "{} is not a bundle\nTo create a bundle, run `djdns page export PAGE --format bundle`",
-                self.file.display()
-            )));
+            return Err(ClientError::refused(
+                message!("{} is not a bundle", self.file.display()).step(step!(
+                    "To create a bundle, run "["djdns page export PAGE --format bundle"]
+                )),
+            ));
         };
         if let Some(expected) = self.id {
             check_page_id(&bytes, expected)?;
@@ -69,7 +77,10 @@ impl ImportBundleCommand {
         if IncrementalBundle::matches_file_header(&bytes) {
             if self.replace {
                 return Err(ClientError::invalid(
-                    "--replace needs a whole bundle, and this file has only the newest changes\nOmit --replace",
+                    message!(
+                        "--replace needs a whole bundle, and this file has only the newest changes"
+                    )
+                    .step(step!("Omit " {"--replace"})),
                 ));
             }
             let report = import_incremental_bundle(context, &bytes, None)?;
@@ -126,11 +137,12 @@ fn import_tree(context: &mut CommandContext, file: &[u8], replaces: bool) -> Res
         return Ok(());
     }
     let taken = format_count(tree.pages.len(), "page");
-    let remedy = if tree.is_damaged { "\nCopy the whole file again" } else { "" };
-    Err(ClientError::refused(format!(
-        "only {taken} of the file could be taken\n{}{remedy}",
-        tree.problems.join("\n")
-    )))
+    let remedy = tree.is_damaged.then(|| step!("Copy the whole file again"));
+    Err(ClientError::refused(
+        message!("only {taken} of the file could be taken")
+            .cause(tree.problems.join("\n"))
+            .step(remedy),
+    ))
 }
 
 /// The comparison with the page in use, if the imported page would replace one.
@@ -189,13 +201,10 @@ fn describe_import_outcome(carried: &ImportReport) -> Option<String> {
     })
 }
 
-fn describe_history_conflict(carried: &ImportReport) -> String {
-    format!(
-        "the bundle has another history of {} than this machine\n\
-         The page is unchanged, and the history from the bundle is kept as evidence.\n\
-         `djdns status` shows what you can do",
-        carried.page.name
-    )
+fn describe_history_conflict(carried: &ImportReport) -> Message {
+    message!("the bundle has another history of {} than this machine", carried.page.name)
+        .cause("The page is unchanged, and the history from the bundle is kept as evidence.")
+        .step(steps::status_shows("what you can do"))
 }
 
 /// The commands that make an unlinked page resolve.
@@ -245,6 +254,7 @@ mod tests {
         check(carried(ImportOutcome::Fork, 0, 0, 2), None);
         assert!(
             describe_history_conflict(&carried(ImportOutcome::Fork, 0, 0, 2))
+                .fact
                 .contains("another history of ct.")
         );
     }

@@ -3,6 +3,7 @@
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{draft::PageSelector, report::ForkChoiceReport, text::shell_word::shell_quote};
+use djdns_base::util::message::{Message, message, step};
 use djdns_client::{Result, pages::known_seal};
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
@@ -133,15 +134,20 @@ fn describe_choice(ForkChoiceReport { page, at, gone }: &ForkChoiceReport) -> St
 }
 
 /// The user's next step, if there is one.
-fn suggest_next_step(ForkChoiceReport { page, at, .. }: &ForkChoiceReport) -> Option<String> {
+fn suggest_next_step(ForkChoiceReport { page, at, .. }: &ForkChoiceReport) -> Option<Message> {
     if page.forked.is_some() {
         let name = &page.name;
         let page = shell_quote(&page.name);
-        return Some(format!("{name} has another fork: see `djdns page history {page}`"));
+        return Some(
+            message!("{name} has another fork")
+                .step(step!("see "["djdns page history {page}"]))
+                .joined(": "),
+        );
     }
     (page.height < at.height).then(|| {
-        "the seal arrives from the next peer that has it, or from a bundle: `djdns page carry FILE`"
-            .to_owned()
+        message!("the seal arrives from the next peer that has it, or from a bundle")
+            .step(step!(["djdns page carry FILE"]))
+            .joined(": ")
     })
 }
 
@@ -162,7 +168,9 @@ mod tests {
                 assert!(describe_choice(&chosen).contains(said), "{}", describe_choice(&chosen));
                 let hint = suggest_next_step(&chosen);
                 assert_eq!(hint.is_some(), hinted.is_some(), "{hint:?}");
-                assert!(hint.is_none_or(|hint| hint.contains(hinted.unwrap_or_default())));
+                assert!(
+                    hint.is_none_or(|hint| hint.to_text().contains(hinted.unwrap_or_default()))
+                );
             };
         check(7, 0, None, "continues with the seal abababababab, which this machine has", None);
         check(7, 0, Some(6), "this machine has", Some("has another fork"));

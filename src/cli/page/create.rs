@@ -15,21 +15,22 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::plural::{format_count, join_displayed, singular_or_plural},
+    util::{
+        message::{Message, message, step},
+        plural::{format_count, singular_or_plural},
+    },
 };
 use djdns_client::{
     ClientError, CreatedPage, NewPage, Result, Risk, demo_names,
     input::InputLimit,
-    pages::{founders, lookup, survival::Survival},
+    pages::{founders, founders::FoundersDoubt, lookup, survival::Survival},
     participant, signing,
 };
 use djdns_page::{genesis::Parameters, name::Name};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::{
-    args, args::SignerArgs, context::CommandContext, input, output, output::sanitize, zone,
-};
+use crate::{args, args::SignerArgs, context::CommandContext, input, output, zone};
 
 /// Found a page with chosen keys, powers or parameters. Otherwise use `djdns found`.
 ///
@@ -163,9 +164,9 @@ fn resolve_participants(
     for (key, power) in given {
         let public = demo_names::resolve_founder(context, key, page)?;
         if !seen.insert(public) {
-            return Err(ClientError::invalid(format!(
-                "`{key}` is named twice. Name it once, as KEY=POWER"
-            )));
+            return Err(ClientError::invalid(
+                message!("`{key}` is named twice").step("Name it once, as KEY=POWER").joined(". "),
+            ));
         }
         if signing::is_demo_key(&public) {
             context.show_note(format!(
@@ -188,15 +189,14 @@ fn read_founders(
     let limit = InputLimit {
         bytes: FOUNDERS_BYTES_MAX,
         of: "a list of participants",
-        remedy: "Keep only the columns of keys and powers",
+        remedy: || step!("Keep only the columns of keys and powers"),
     };
     let founders = founders::parse_founders(&input::read(file, limit)?).map_err(|refusal| {
-        ClientError::invalid(format!("nothing was founded: {}", sanitize(&refusal.to_string())))
+        ClientError::invalid(message!("nothing was founded: ").because(refusal.message()))
     })?;
 
     // A page's first members can be corrected only by their own vote.
-    if !founders.doubts.is_empty() {
-        let doubts = sanitize(&join_displayed(&founders.doubts, "\n"));
+    if let Some(doubts) = founders.doubts.iter().map(FoundersDoubt::message).reduce(Message::then) {
         context.require_consent(&Risk::new(doubts, "Found the page as the file was read?"), yes)?;
     }
 
@@ -254,10 +254,11 @@ pub(crate) fn propose_or_suggest_link(
             Ok(Some(operation))
         }
         Err(ClientError::Failed(failure)) => {
-            context.show_note(format!(
-                "the link is not proposed: {failure}\nA participant of the parent page can run: {}",
-                by_hand(&parent)
-            ));
+            context.show_note(
+                message!("the link is not proposed: ").because(failure.message()).step(
+                    step!("A participant of the parent page can run: " ["{}", by_hand(&parent)]),
+                ),
+            );
             Ok(None)
         }
         Err(error) => Err(error),

@@ -5,8 +5,12 @@ use std::path::PathBuf;
 use crate::json::contract::prints;
 use clap::{Args, ValueEnum, builder::ArgPredicate};
 use djdns_api::draft::PageSelector;
-use djdns_client::pages::export::{ExportedPage, is_export};
-use djdns_client::{ClientError, ExportFormat, ExportOptions, Result, bundle, tree_file};
+use djdns_base::util::message::{message, step};
+use djdns_client::{
+    ClientError, ExportFormat, ExportOptions, Result, bundle,
+    pages::export::{ExportedPage, is_export},
+    tree_file,
+};
 
 use super::visit;
 use crate::{args, context::CommandContext, out::OutputPlace};
@@ -82,11 +86,17 @@ impl ExportPageCommand {
         options.check()?;
         if self.tree && matches!(format, ExportFormat::Zone | ExportFormat::Json) {
             return Err(ClientError::invalid(
-                "a tree is written as bundles or snapshots. Omit --format and --json",
+                message!("a tree is written as bundles or snapshots")
+                    .step(step!("Omit " {"--format"} " and " {"--json"}))
+                    .joined(". "),
             ));
         }
         if self.since.is_some() && format != ExportFormat::Bundle {
-            return Err(ClientError::invalid("--since writes a bundle. Omit --format and --json"));
+            return Err(ClientError::invalid(
+                message!("--since writes a bundle")
+                    .step(step!("Omit " {"--format"} " and " {"--json"}))
+                    .joined(". "),
+            ));
         }
         let name = context.page_name(&self.page).ok();
         let is_earlier =
@@ -95,7 +105,8 @@ impl ExportPageCommand {
         let mut out = place.open()?;
         if matches!(format, ExportFormat::Bundle | ExportFormat::Snapshot) && out.is_terminal() {
             return Err(ClientError::refused(
-                "a bundle is binary and cannot be shown on a terminal\nWrite it to a file with `-o FILE`",
+                message!("a bundle is binary and cannot be shown on a terminal")
+                    .step(step!("Write it to a file with "["-o FILE"])),
             ));
         }
         if let Some(since) = self.since {

@@ -3,6 +3,7 @@
 use crate::json::contract::prints;
 use clap::Args;
 use djdns_api::{draft::PageSelector, report::ForgetReport, text::shell_word::shell_quote};
+use djdns_base::util::message::{Message, message, step};
 use djdns_client::{ForgetOptions, Result};
 
 use crate::{args, context::CommandContext, output};
@@ -58,25 +59,32 @@ fn describe_deleted_page(forgotten: &ForgetReport) -> String {
 }
 
 /// A warning about names that do not resolve without the deleted page.
-fn describe_unresolvable_names(forgotten: &ForgetReport) -> Option<String> {
-    let back = match forgotten.demonstration {
-        false => "The page is fetched again from a node that has it",
-        true => "`djdns demo` creates the page again",
+fn describe_unresolvable_names(forgotten: &ForgetReport) -> Option<Message> {
+    let add_way_back = |warning: Message| {
+        if forgotten.demonstration {
+            warning.step(step!(["djdns demo"] " creates the page again"))
+        } else {
+            warning.cause("The page is fetched again from a node that has it")
+        }
     };
     if let Some(trusted) = &forgotten.trusted {
-        return Some(format!(
-            "warning: names below {trusted} do not resolve now, because you still trust the deleted page\n\
-             {back}.\n\
-             To stop trusting the page: `djdns page forget {0} --untrust`\n\
-             To trust another page: `djdns page join {0} PAGE-ID`",
-            shell_quote(trusted)
-        ));
+        let warning = message!(
+            "warning: names below {trusted} do not resolve now, because you still trust the deleted page"
+        );
+        let name = shell_quote(trusted);
+        return Some(
+            add_way_back(warning)
+                .and(".")
+                .step(step!("To stop trusting the page: "["djdns page forget {name} --untrust"]))
+                .step(step!("To trust another page: "["djdns page join {name} PAGE-ID"])),
+        );
     }
     let name = forgotten.name.as_ref().filter(|_| forgotten.linked)?;
-    Some(format!(
-        "warning: names below {name} do not resolve now: the parent page still links the deleted page\n{back}{}",
-        if forgotten.demonstration { "" } else { " when a client queries such a name" }
-    ))
+    let warning = message!(
+        "warning: names below {name} do not resolve now: the parent page still links the deleted page"
+    );
+    let when = if forgotten.demonstration { "" } else { " when a client queries such a name" };
+    Some(add_way_back(warning).and(when))
 }
 
 #[cfg(test)]
@@ -99,7 +107,9 @@ mod tests {
             };
             let warning = describe_unresolvable_names(&forgotten);
             assert_eq!(warning.is_some(), expect.is_some());
-            assert!(expect.is_none_or(|expect| warning.unwrap_or_default().contains(expect)));
+            assert!(
+                expect.is_none_or(|expect| warning.unwrap_or_default().to_text().contains(expect))
+            );
         };
         let check = |trusted, linked, expect| check_of(false, trusted, linked, expect);
         check(None, false, None);
@@ -126,7 +136,7 @@ mod tests {
                 "{forgotten:?}"
             );
             let is_fetched = describe_unresolvable_names(&forgotten)
-                .is_some_and(|said| said.contains("fetched again"));
+                .is_some_and(|said| said.to_text().contains("fetched again"));
             assert_eq!(is_fetched, name.is_some());
         };
         check(Some("ct."), false, "ct. (ID) is deleted");

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use crate::json::contract::prints;
-use crate::json::petitions::PetitionJson;
-use crate::proposals::single::SingleListing;
+use crate::{
+    json::{contract::prints, petitions::PetitionJson},
+    proposals::single::SingleListing,
+};
 use clap::Args;
 use djdns_api::{
     change::ChangeTense,
@@ -20,7 +21,10 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::PublicKey,
-    util::plural::{format_count, join_displayed, singular_or_plural},
+    util::{
+        message::message,
+        plural::{format_count, join_displayed, singular_or_plural},
+    },
 };
 use djdns_client::{
     ClientError, HistoryOptions, Result, attendance, pages::history::HistoryPager, propose::entry,
@@ -67,7 +71,9 @@ impl HistoryCommand {
         if let Some(place) = context.named_proposal(&self.page, None)? {
             if self.name.is_some() {
                 return Err(ClientError::invalid(
-                    "--name limits the history of a page. Give the page in place of the id",
+                    message!("--name limits the history of a page")
+                        .step("Give the page in place of the id")
+                        .joined(". "),
                 ));
             }
             return single::show(context, &place);

@@ -5,9 +5,9 @@ use std::{collections::HashSet, ops::RangeInclusive};
 use super::tree::HierarchyJson;
 use crate::json::contract::prints;
 use clap::Args;
-use djdns_api::light::LightCopyReport;
 use djdns_api::{
     draft::PageSelector,
+    light::LightCopyReport,
     report::{Member, PageReport, VerifyReport},
     text::{display_domain, pages as remarks, trust::format_height_ranges},
 };
@@ -15,7 +15,10 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::since,
-    util::plural::{format_count, format_padded_percent, format_percent},
+    util::{
+        message::{message, step},
+        plural::{format_count, format_padded_percent, format_percent},
+    },
 };
 use djdns_client::{
     ClientError, Result,
@@ -207,7 +210,11 @@ impl ListPagesCommand {
         let unlisted = lookup::list_hidden_page_ids(context)?;
         pages.retain(|row| self.all || !unlisted.contains(&row.page.page_id));
         if pages.is_empty() {
-            context.show_note("no page is on this machine. Create a page with `djdns page create`");
+            context.show_note(
+                message!("no page is on this machine")
+                    .step(step!("Create a page with "["djdns page create"]))
+                    .joined(". "),
+            );
         }
         let details = context.details;
         let (names, members) = if details { ("ENTRIES", "PEOPLE") } else { ("NAMES", "MEMBERS") };
@@ -447,9 +454,9 @@ impl VerifyPageCommand {
                 "not checked: the proposals and votes at {}\n",
                 format_height_ranges(&skipped)
             ))?;
-            context.show_note(format!(
-                "`djdns page follow {page} --history whole` fetches and checks them"
-            ));
+            context.show_note(
+                step!(["djdns page follow {page} --history whole"] " fetches and checks them"),
+            );
         }
         if let Some(cut) = verified.cut {
             output::print(&format!(

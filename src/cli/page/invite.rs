@@ -1,7 +1,8 @@
 //! `djdns page invite`: one line with which people join a page.
 
 use clap::Args;
-use djdns_api::draft::PageSelector;
+use djdns_api::{draft::PageSelector, text::steps};
+use djdns_base::util::message::{Message, message, step};
 use djdns_client::{Invitation, Result};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -46,9 +47,11 @@ impl PageInviteCommand {
         output::print(&format!("{line}\n"))?;
         let has_daemon = context.daemon_runs()?;
         context.show_note(match has_daemon {
-            true => "your friends run `djdns join` with this line".to_owned(),
-            false => "warning: this line does not lead to this machine, because the daemon is not running\n\
- Start it with `djdns serve`, then run this command again".to_owned(),
+            true => {
+                Message::default().step(step!("your friends run " ["djdns join"] " with this line"))
+            }
+            false => message!("warning: this line does not lead to this machine, because the daemon is not running")
+                .step(steps::start_daemon().and(", then run this command again")),
         });
         Ok(())
     }

@@ -6,7 +6,10 @@ use djdns_api::{
     draft::PageSelector, report::PageSummary, successors::SuccessorDetailLevel,
     text::shell_word::quote_page_name,
 };
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{message, step},
+    plural::format_count,
+};
 use djdns_client::{RenewOptions, RenewedPage, Result, links::LinkSubmission, pages::invite};
 use djdns_page::name::Name;
 use schemars::JsonSchema;
@@ -124,17 +127,27 @@ impl RenewPageCommand {
         let is_endorsed =
             succession.chosen_successor().is_some_and(|successor| successor.endorsers.count > 0);
         context.show_note(match is_endorsed {
-            true => "each remaining member now finds the new page in `djdns inbox`, and approves it there".to_owned(),
-            false => format!(
-                "every user of {name} runs `djdns join` with this line, and a participant then `djdns host {}`",
-                quote_page_name(name)
+            true => step!(
+                "each remaining member now finds the new page in "
+                ["djdns inbox"]
+                ", and approves it there"
+            ),
+            false => step!(
+                "every user of {name} runs "
+                ["djdns join"]
+                " with this line, and a participant then "
+                ["djdns host {}", quote_page_name(name)]
             ),
         });
         if self.only_active && !options.without.is_empty() {
-            context.show_note(format!(
-                "the new page leaves out {}. When they return, `djdns status` shows them how to join again",
-                format_count(options.without.len(), "member")
-            ));
+            context.show_note(
+                message!(
+                    "the new page leaves out {}",
+                    format_count(options.without.len(), "member")
+                )
+                .step(step!("When they return, " ["djdns status"] " shows them how to join again"))
+                .joined(". "),
+            );
         }
         Ok(())
     }

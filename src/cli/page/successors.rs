@@ -12,7 +12,14 @@ use djdns_api::{
         successors::{CardLine, CardWriter, SuccessorCard, switch_command},
     },
 };
-use djdns_base::{id::Id, time::Timestamp, util::plural::format_count};
+use djdns_base::{
+    id::Id,
+    time::Timestamp,
+    util::{
+        message::{message, step},
+        plural::format_count,
+    },
+};
 use djdns_client::{
     Result, Risk,
     pages::{reader::check_successor_support, successors::SwitchOptions},
@@ -155,9 +162,11 @@ impl SwitchCommand {
         } else if self.propose_changes {
             let batch = context.propose_missed_changes(&succession, key)?;
             let count = format_count(batch.changes.len() - batch.left_out, "change");
-            context.show_note(format!(
-                "you proposed {count} on the new page. The other members vote in `djdns inbox`"
-            ));
+            context.show_note(
+                message!("you proposed {count} on the new page")
+                    .step(step!("The other members vote in "["djdns inbox"]))
+                    .joined(". "),
+            );
             vote_on = batch.vote_on;
         } else if self.dismiss_changes {
             context.dismiss_missed_changes(old)?;
@@ -255,24 +264,18 @@ fn switch(context: &mut CommandContext, old: Id, new: Id, options: &SwitchOption
         None => format!("this machine now has the names of {name} from the new page"),
     });
     context.show_note(match &switched.light_copy {
-        Some(name) => {
-            format!(
-                "To go back: `djdns page join {} {old} --light --replace`",
-                quote_page_name(name)
-            )
-        }
-        None => format!("To go back: `djdns page switch {} --back`", old.short()),
+        Some(name) => step!("To go back: " ["djdns page join {} {old} --light --replace", quote_page_name(name)]),
+        None => step!("To go back: " ["djdns page switch {} --back", old.short()]),
     });
     Ok(())
 }
 
 fn decline(context: &mut CommandContext, old: Id, successor: Id) -> Result<()> {
     context.decline_successor(old, successor)?;
-    context.show_note(format!(
-        "you have declined the new page {}\n`djdns page successors {}` still shows it",
-        successor.short(),
-        old.short()
-    ));
+    context.show_note(
+        message!("you have declined the new page {}", successor.short())
+            .step(step!(["djdns page successors {}", old.short()] " still shows it")),
+    );
     Ok(())
 }
 

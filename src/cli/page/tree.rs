@@ -1,11 +1,16 @@
 //! `djdns page list --tree`, and `djdns page follow` with `--tree` or `--no-tree`.
 
-use djdns_api::tree::PageStorageState;
 use djdns_api::{
-    text::{display_domain, tree},
-    tree::{TreeRow, TreeSummary},
+    text::{display_domain, steps, tree},
+    tree::{PageStorageState, TreeRow, TreeSummary},
 };
-use djdns_base::{time::Timestamp, util::plural::size};
+use djdns_base::{
+    time::Timestamp,
+    util::{
+        message::{message, step},
+        plural::size,
+    },
+};
 use djdns_client::Result;
 use djdns_os::clock;
 use schemars::JsonSchema;
@@ -94,7 +99,8 @@ pub(super) fn follow(
     let trees = context.follow_tree(page, max_size)?.trees;
     if !context.daemon_runs()? {
         context.warn(
-            "the daemon is not running, so no page is fetched yet\nStart it with `djdns serve`",
+            message!("the daemon is not running, so no page is fetched yet")
+                .step(steps::start_daemon()),
         );
     }
     if context.json {
@@ -102,7 +108,11 @@ pub(super) fn follow(
     }
 
     output::print(&render_tree_summaries(&trees))?;
-    context.show_note("the daemon fetches all pages below it, also later pages. `djdns page list --tree` shows them");
+    context.show_note(
+        message!("the daemon fetches all pages below it, also later pages")
+            .step(step!(["djdns page list --tree"] " shows them"))
+            .joined(". "),
+    );
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use djdns_api::{
         shell_word::{quote_page_name, shell_quote},
     },
 };
+use djdns_base::util::message::{message, step};
 use djdns_client::{
     ClientError, ProposeOptions, QuestionKind, Result, grants::RevocationResult,
     seats::LeavingMember, signing::KeyNames,
@@ -157,11 +158,11 @@ pub(super) fn revoke_grants(
     let person = known.people().brief_name(&holdings.member);
     let command = format!("djdns people {}", quote_page_name(&holdings.page.name));
     if holdings.takes_part {
-        return Err(ClientError::refused(format!(
-            "{person} is still a member, so nothing was ended\n\
-             To propose the removal first: `{command} remove {}`",
-            shell_quote(name)
-        )));
+        return Err(ClientError::refused(
+            message!("{person} is still a member, so nothing was ended").step(
+                step!("To propose the removal first: " ["{command} remove {}", shell_quote(name)]),
+            ),
+        ));
     }
 
     let grants = holdings.revocable_grants();
@@ -171,10 +172,10 @@ pub(super) fn revoke_grants(
             || word.to_lowercase() == display_domain(grant.selector())
     };
     if let Some(word) = only.iter().find(|word| !grants.iter().any(|grant| is_meant(grant, word))) {
-        return Err(ClientError::not_found(format!(
-            "{person} holds nothing called {word}\nTo see the list: `{command} show {}`",
-            shell_quote(name)
-        )));
+        return Err(ClientError::not_found(
+            message!("{person} holds nothing called {word}")
+                .step(step!("To see the list: " ["{command} show {}", shell_quote(name)])),
+        ));
     }
     if grants.is_empty() {
         context.show_note(format!("{person} holds nothing that this machine knows of"));
@@ -190,12 +191,12 @@ pub(super) fn revoke_grants(
         } else if context.may_ask(QuestionKind::Dialogue) {
             context.confirm(&format!("It is unsure whether {what} is {person}'s. End it?"))?
         } else {
-            context.show_note(format!(
-                "it is unsure whether {what} is {person}'s, so it stays\n\
-                 To end it: `{command} end {} {}`",
-                shell_quote(name),
-                shell_quote(grant.selector())
-            ));
+            context.show_note(
+                message!("it is unsure whether {what} is {person}'s, so it stays").step(step!(
+                    "To end it: "
+                    ["{command} end {} {}", shell_quote(name), shell_quote(grant.selector())]
+                )),
+            );
             false
         };
 

@@ -282,7 +282,7 @@ pub(crate) fn format_id_and_state(operation: &Proposal) -> String {
 /// How a proposal would make it harder for changes to become final.
 pub(crate) fn describe_quorum_warning(operation: &Proposal, known: &KeyNames) -> Option<String> {
     let warning = operation.quorum_warning.as_ref()?;
-    Some(standing::describe_quorum_warning(warning, known.reader()).to_string())
+    Some(standing::describe_quorum_warning(warning, known.reader()).to_text())
 }
 
 /// The progress of the page's next seal, if one of these changes waits for it.
@@ -302,7 +302,7 @@ pub(crate) fn fetch_next_seal_status(
 pub(crate) fn describe_finality_delay(machines: &PageMachines, known: &KeyNames) -> Option<String> {
     let seal = &machines.seal;
     let why = match seal.blocked(known.reader()).or_else(|| seal.held_back(known.people())) {
-        Some(advice) => Some(advice.to_string()),
+        Some(advice) => Some(advice.to_text()),
         None if seal.awaited.is_empty() => None,
         None => standing::describe_awaited_signatures(
             &machines.page,

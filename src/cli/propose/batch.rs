@@ -4,7 +4,10 @@ use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
 use djdns_base::{
     id::Id,
-    util::plural::{join_displayed, singular_or_plural, to_strings},
+    util::{
+        message::{message, step},
+        plural::{join_displayed, singular_or_plural, to_strings},
+    },
 };
 use djdns_client::{ProposedBatch, Result, propose::batch::format_first_names};
 use djdns_page::limits::OPEN_OPERATIONS_MAX;
@@ -27,7 +30,7 @@ pub struct ProposedBatchJson<'a> {
     operations: Vec<String>,
     changes: Vec<ChangeJson<'a>>,
     left: usize,
-    raise: Option<&'a str>,
+    raise: Option<String>,
     kept_links: &'a [String],
     /// What the change does to the answers of other names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -49,7 +52,7 @@ fn batch_to_json(applied: &ProposedBatch) -> ProposedBatchJson<'_> {
         operations: to_strings(&applied.proposals),
         changes: changes.collect(),
         left: applied.left_out,
-        raise: applied.raise.as_deref(),
+        raise: applied.raise.as_ref().map(|raise| raise.step("").to_text()),
         kept_links: &applied.kept_links,
         side_effects: list_side_effects(&applied.side_effects),
     }
@@ -118,12 +121,12 @@ fn report_left_out(context: &CommandContext, applied: &ProposedBatch, dry_run: b
     let changes = applied.changes.len();
     let fits = changes - applied.left_out;
     let are = if dry_run { "would be" } else { "are" };
-    let message = format!(
-        "{fits} of {changes} changes {are} proposed. You have no free slots for the rest\nLeft out: {}\n\
-         {}: {raise}\nOr run this again when these changes are final",
-        format_left_out_names(applied),
-        describe_slots_needed(changes)
-    );
+    let message = message!("{fits} of {changes} changes {are} proposed")
+        .cause("You have no free slots for the rest")
+        .joined(". ")
+        .cause(format!("Left out: {}", format_left_out_names(applied)))
+        .step(raise.step(&format!("{}: ", describe_slots_needed(changes))))
+        .step("Or run this again when these changes are final");
     if dry_run { context.show_note(message) } else { context.report_omission(message) }
 }
 
@@ -172,12 +175,16 @@ pub fn show(context: &mut CommandContext, applied: &ProposedBatch, dry_run: bool
 
     let are = singular_or_plural(count, "change is", "changes are");
     let all = singular_or_plural(count, "it", "all of them");
-    context.show_note(format!(
-        "{} {are} proposed{}\nThe other members vote on {all} with `djdns vote {} {}`",
-        applied.proposals.len(),
-        if applied.has_voted { " with your vote" } else { "" },
-        quote_page_name(&applied.page),
-        join_displayed(applied.vote_on.iter().map(Id::short), " ")
-    ));
+    context.show_note(
+        message!(
+            "{} {are} proposed{}",
+            applied.proposals.len(),
+            if applied.has_voted { " with your vote" } else { "" }
+        )
+        .step(step!(
+            "The other members vote on {all} with "
+            ["djdns vote {} {}", quote_page_name(&applied.page), join_displayed(applied.vote_on.iter().map(Id::short), " ")]
+        )),
+    );
     Ok(())
 }

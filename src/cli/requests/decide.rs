@@ -7,7 +7,10 @@ use djdns_api::{
     petition::mark::TriageMark,
     text::{request::format_mark_counts, shell_word::shell_quote},
 };
-use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
+use djdns_base::util::{
+    message::step,
+    plural::{format_count, singular_or_plural, to_strings},
+};
 use djdns_client::{
     ClientError, Id, Petition, QuestionKind, Result, Risk, SignOptions,
     moderation::{DecisionReport, RequestFilter},
@@ -134,7 +137,7 @@ impl BulkDecision {
         if let Some(batch) = result.batch {
             output::print(&format!("{batch}\n"))?;
             let vote = format!("djdns vote {} {}", shell_quote(page), batch.short());
-            context.show_note(format!("The other members vote on the batch with `{vote}`"));
+            context.show_note(step!("The other members vote on the batch with "["{vote}"]));
         }
         for proposal in &result.proposals {
             output::print(&format!("{proposal}\n"))?;
@@ -142,7 +145,7 @@ impl BulkDecision {
         if !result.proposals.is_empty() {
             let ids: Vec<String> = result.proposals.iter().map(Id::short).collect();
             let vote = format!("djdns vote {} {}", shell_quote(page), ids.join(" "));
-            context.show_note(format!("The other members vote with `{vote}`"));
+            context.show_note(step!("The other members vote with "["{vote}"]));
         }
         if !skipped.is_empty() {
             let needs_ids = skipped

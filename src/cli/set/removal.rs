@@ -1,7 +1,10 @@
 //! Deletes a whole name, and offers to delete the names below it too.
 
 use djdns_api::plan::PageToChange;
-use djdns_base::util::plural::{format_count, singular_or_plural, to_strings};
+use djdns_base::util::{
+    message::{message, step},
+    plural::{format_count, singular_or_plural, to_strings},
+};
 use djdns_client::{
     ProposeOptions, QuestionKind, Result, SetOptions,
     propose::{batch::format_first_names, everyday::EditAction},
@@ -40,9 +43,9 @@ pub(super) fn run(
     let submitted = context.edit_records(target, owner, EditAction::DeleteIfPresent, &[], &options);
     print_submitted(context, page, submitted, NOTHING_TO_DELETE)?;
     if let Some(below) = below.filter(|_| !can_ask && !context.json) {
-        context.show_note(format!(
-            "{below}\nTo delete everything below it too: `djdns delete {arguments} --below`"
-        ));
+        context.show_note(message!("{below}").step(step!(
+            "To delete everything below it too: "["djdns delete {arguments} --below"]
+        )));
     }
     Ok(())
 }

@@ -1,6 +1,9 @@
 //! `djdns status --check`, for monitors and containers.
 
-use djdns_base::util::plural::join_displayed;
+use djdns_base::util::{
+    message::{message, step},
+    plural::join_displayed,
+};
 use djdns_client::{ClientError, Result};
 use djdns_daemon::probe;
 use schemars::JsonSchema;
@@ -21,16 +24,17 @@ pub(super) fn check_daemon_answers_dns(context: &mut CommandContext) -> Result<(
     let mut answered = Vec::new();
     for (address, result) in probe::query_all(&addresses) {
         result.map_err(|error| {
-            ClientError::refused(format!(
-                "the daemon does not answer DNS on {address}\nCause: {error}. See `djdns logs`"
-            ))
+            ClientError::refused(
+                message!("the daemon does not answer DNS on {address}"; "Cause: {error}")
+                    .step(step!("See "["djdns logs"]))
+                    .joined(". "),
+            )
         })?;
         answered.push(address);
     }
     if answered.is_empty() {
-        return Err(ClientError::refused(format!(
-            "the daemon does not answer DNS\nThis machine has none of its addresses: {}",
-            join_displayed(&addresses, ", ")
+        return Err(ClientError::refused(message!("the daemon does not answer DNS").cause(
+            format!("This machine has none of its addresses: {}", join_displayed(&addresses, ", ")),
         )));
     }
 

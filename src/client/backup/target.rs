@@ -6,6 +6,7 @@ use std::{
     path::{MAIN_SEPARATOR, Path, PathBuf, is_separator},
 };
 
+use djdns_base::util::message::{message, step};
 use djdns_os::{file_system, pending_file, pending_file::PendingFile};
 
 use crate::{ClientError, Result, limits::BACKUP_CHUNK_BYTES};
@@ -42,20 +43,29 @@ impl BackupDestination {
         };
         match fs::metadata(path) {
             Ok(found) if found.is_dir() => {
-                return Err(ClientError::invalid(format!(
-                    "{0} is a directory\nGive the name of a file in it: {0}{MAIN_SEPARATOR}djdns.backup",
-                    path.display().to_string().trim_end_matches(is_separator)
-                )));
+                return Err(ClientError::invalid(
+                    message!(
+                        "{} is a directory",
+                        path.display().to_string().trim_end_matches(is_separator)
+                    )
+                    .step(format!(
+                        "Give the name of a file in it: {}{MAIN_SEPARATOR}djdns.backup",
+                        path.display().to_string().trim_end_matches(is_separator)
+                    )),
+                ));
             }
             Ok(found) if !found.is_file() => {
                 let out = OpenOptions::new().write(true).open(path).map_err(failed)?;
                 return Ok(target(BackupSink::Through(out), path.to_owned()));
             }
             Ok(_) if pending_file::leads_to_stdout(path) => {
-                return Err(ClientError::invalid(format!(
-                    "{} is standard output, which a backup cannot replace\nGive the name of a file",
-                    path.display()
-                )));
+                return Err(ClientError::invalid(
+                    message!(
+                        "{} is standard output, which a backup cannot replace",
+                        path.display()
+                    )
+                    .step("Give the name of a file"),
+                ));
             }
             Ok(_) if !replaces => return Err(already_exists_error(path)),
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(failed(error)),
@@ -112,11 +122,13 @@ impl BackupDestination {
             _ => self.path.with_added_extension(format!("incomplete-{number}")),
         });
         let beside = paths.find(|path| may_replace(path)).ok_or_else(|| {
-            ClientError::refused(format!(
-                "no backup was written, because it lacks keys of the earlier backups\n\
-                 Keep {} and the incomplete backups beside it, and choose another name",
-                self.path.display()
-            ))
+            ClientError::refused(
+                message!("no backup was written, because it lacks keys of the earlier backups")
+                    .step(format!(
+                        "Keep {} and the incomplete backups beside it, and choose another name",
+                        self.path.display()
+                    )),
+            )
         })?;
         if let BackupSink::File(file) = self.out.get_mut() {
             file.set_target_path(&beside);
@@ -160,26 +172,26 @@ pub(crate) fn write_error(destination: &Path, error: &io::Error) -> ClientError 
     let path = destination.display();
     ClientError::refused(match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            format!(
-                "the disk is full: {path} was not written\nFree some space, or choose another disk"
-            )
+            message!("the disk is full: {path} was not written")
+                .step("Free some space, or choose another disk")
         }
-        ErrorKind::FileTooLarge => format!(
-            "{path} was not written: the file system or a limit does not allow a file of this size\n\
-             Choose another disk, or leave out the music with --no-music"
-        ),
+        ErrorKind::FileTooLarge => message!(
+            "{path} was not written: the file system or a limit does not allow a file of this size"
+        )
+        .step(step!("Choose another disk, or leave out the music with " {"--no-music"})),
         ErrorKind::BrokenPipe => {
-            "the backup is not complete: the program that it was sent to has ended".to_owned()
+            message!("the backup is not complete: the program that it was sent to has ended")
         }
         _ => return ClientError::from_file_error("written", destination, error),
     })
 }
 
 fn already_exists_error(path: &Path) -> ClientError {
-    ClientError::refused(format!(
-        "{} exists already. Choose another name, or replace it with --force",
-        path.display()
-    ))
+    ClientError::refused(
+        message!("{} exists already", path.display())
+            .step(step!("Choose another name, or replace it with " {"--force"}))
+            .joined(". "),
+    )
 }
 
 #[cfg(test)]

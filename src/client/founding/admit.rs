@@ -9,7 +9,10 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{advice::Advice, folding::fold_lookalikes},
+    util::{
+        folding::fold_lookalikes,
+        message::{Message, message},
+    },
 };
 use djdns_governance::{
     ballot::Choice,
@@ -205,7 +208,7 @@ impl Client {
         page: &str,
         applicants: &mut Vec<Applicant>,
         options: &AdmitOptions,
-    ) -> Result<Option<Advice>> {
+    ) -> Result<Option<Message>> {
         if applicants.is_empty() || self.founding_state(page)? != FoundingState::Ended {
             return Ok(None);
         }
@@ -413,7 +416,9 @@ impl Client {
             for change in parameters.into_iter().chain([handover]) {
                 let slot = slots.next().ok_or_else(|| {
                     ClientError::refused(
-                        "you have too many open proposals. Try again when some of them are final",
+                        message!("you have too many open proposals")
+                            .step("Try again when some of them are final")
+                            .joined(". "),
                     )
                 })?;
                 let operation = signing::sign_operation(
@@ -483,7 +488,7 @@ mod tests {
         let refusal = |state, is_founder, count, done| {
             let error =
                 check_admission_allowed("club".into(), state, is_founder, count, done).err();
-            error.map_or_default(|error| error.to_string())
+            error.map_or_default(|error| error.message().to_text())
         };
         assert_eq!(refusal(open, true, 2, false), "");
         assert!(

@@ -78,7 +78,8 @@ impl Client {
         let page = petition.page.to_string();
         match petition.state {
             PetitionState::Refused => Err(ClientError::refused(format!(
-                "your request to join {page} was refused: {}",
+                "your request to join {} was refused: {}",
+                display_domain(&page),
                 petition.reason
             ))),
             PetitionState::Expired => Err(ActionError::JoinRequestExpired { page }.into()),

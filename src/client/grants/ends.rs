@@ -10,6 +10,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::message::message,
 };
 use djdns_governance::{
     ballot::Choice,
@@ -43,10 +44,13 @@ pub(crate) fn prepare_removals(
             withdraw_ends(client, &proposer.key, ends)?;
         } else if let Err(error) = propose_ends(client, &proposer, ends, members.len()) {
             // An urgent removal must not depend on free slots, or on a page below.
-            client.warn(format!(
-                "the names of {} need a further vote after the removal: {error}",
-                ends.member.stub()
-            ));
+            client.warn(
+                message!(
+                    "the names of {} need a further vote after the removal: ",
+                    ends.member.stub()
+                )
+                .because(error.message()),
+            );
         }
     }
 
@@ -150,11 +154,14 @@ pub(crate) fn hold_approvals(client: &mut Client, key: &SecretKey, ends: &[Waiti
         });
 
         if let Err(error) = held {
-            client.report_omission(format!(
-                "your vote does not cover the end of the names of {}: {error}\n\
-                 Approve the removal again",
-                ends.member.stub()
-            ));
+            client.report_omission(
+                message!(
+                    "your vote does not cover the end of the names of {}: ",
+                    ends.member.stub()
+                )
+                .because(error.message())
+                .step("Approve the removal again"),
+            );
         }
     }
 }

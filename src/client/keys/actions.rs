@@ -7,7 +7,7 @@ use std::{
 
 use djdns_base::{
     key::{PublicKey, SecretKey},
-    util::advice::Advice,
+    util::message::message,
 };
 use djdns_os::random;
 use zeroize::Zeroizing;
@@ -53,7 +53,7 @@ impl Client {
         let (keys, mut errors) = Keyring::open(self)?.load_all()?;
         let failure = if keys.is_empty() { errors.pop() } else { None };
         for error in &errors {
-            self.warn_with_remedy(Advice::quoting(error));
+            self.warn(error.message());
         }
         failure.map_or_else(|| Ok(keys.into_iter().map(Identity::from_stored_key).collect()), Err)
     }
@@ -62,7 +62,7 @@ impl Client {
     pub fn key(&self, name: Option<&str>) -> Result<Identity> {
         let ring = Keyring::open(self)?;
         name.map_or_else(
-            || ring.sole_key("Give the name of the key to show"),
+            || ring.sole_key("Give the name of the key to show".into()),
             |name| ring.get(name),
         )
         .map(Identity::from_stored_key)
@@ -163,9 +163,11 @@ impl Client {
         let mut people = AddressBook::open(self)?;
         let key = signing::resolve_public_key(self, key)?;
         if ring.find(name)?.is_some_and(|own| own.file.public() != key) {
-            return Err(ClientError::refused(format!(
-                "`{name}` is the name of one of your own keys. Choose another name"
-            )));
+            return Err(ClientError::refused(
+                message!("`{name}` is the name of one of your own keys")
+                    .step("Choose another name")
+                    .joined(". "),
+            ));
         }
         people.set_name(key, name)?;
         copies::update_recovery_state(self, |state| {

@@ -8,7 +8,10 @@ use data_encoding::{Encoding, Specification};
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{advice::advice, sort::CompactSort},
+    util::{
+        message::{Message, message, to_message},
+        sort::CompactSort,
+    },
 };
 use zeroize::Zeroizing;
 
@@ -46,21 +49,33 @@ pub struct RecoveryCode {
 }
 
 /// Why a text is not a recovery code. It never contains a part of the text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RecoveryCodeError {
-    #[error(
-        "a recovery code has {CODE_CHARS} letters and digits, but this text has {0}\nEnter all 12 groups of the code"
-    )]
     Length(usize),
-    #[error("the recovery code has several wrong characters\nCompare each group with your copy")]
     Checksum,
-    #[error(
-        "group {number} of the recovery code has {length} characters instead of {GROUP_CHARS}\nCompare that group with your copy"
-    )]
     Group { number: usize, length: usize },
 }
 
+to_message!(RecoveryCodeError);
+
 impl RecoveryCodeError {
+    pub fn message(&self) -> Message {
+        match self {
+            RecoveryCodeError::Length(length) => {
+                message!("a recovery code has {CODE_CHARS} letters and digits, but this text has {length}")
+                    .step("Enter all 12 groups of the code")
+            }
+            RecoveryCodeError::Checksum => {
+                message!("the recovery code has several wrong characters")
+                    .step("Compare each group with your copy")
+            }
+            RecoveryCodeError::Group { number, length } => {
+                message!("group {number} of the recovery code has {length} characters instead of {GROUP_CHARS}")
+                    .step("Compare that group with your copy")
+            }
+        }
+    }
+
     /// Whether the text may be the first lines of a code.
     pub fn is_incomplete(self) -> bool {
         matches!(self, RecoveryCodeError::Length(length) if (GROUP_CHARS..CODE_CHARS).contains(&length))
@@ -79,10 +94,10 @@ impl Client {
         let stored = ring.find_by_public_key(&key)?;
         copies::stop_reminding(self, key);
         if copies::read_recovery_state(self).replacements.iter().any(|row| row.new == key) {
-            self.warn_with_remedy(advice!(
-                "this is the code of your new key, which works only after the members have accepted it";
-                "Keep the code of your old key until then"
-            ));
+            self.warn(
+                message!("this is the code of your new key, which works only after the members have accepted it")
+                    .step("Keep the code of your old key until then"),
+            );
         }
         let name = stored.map_or_default(|stored| stored.name);
         self.record_key_backup(std::slice::from_ref(&name));

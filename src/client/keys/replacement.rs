@@ -67,7 +67,7 @@ impl Client {
             (None, Some(old)) => old,
             (None, None) => match self.sole_member_key_name() {
                 Some(name) => ring.get(&name)?,
-                None => ring.sole_key("Give the name of the key to replace")?,
+                None => ring.sole_key("Give the name of the key to replace".into())?,
             },
         };
         let old_key = old.file.public();

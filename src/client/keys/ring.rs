@@ -7,7 +7,13 @@ use std::{
 };
 
 use djdns_api::text::truncate_with_length;
-use djdns_base::{key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    key::PublicKey,
+    util::{
+        message::{Step, message, step},
+        sort::CompactSort,
+    },
+};
 use djdns_os::{
     file_names, file_system, pending_file::PendingFile, permissions, platform::Platform,
 };
@@ -48,11 +54,12 @@ impl Keyring {
         let data = client.data_dir().ok().and_then(|data| data.canonicalize().ok());
         let real = dir.canonicalize().unwrap_or_else(|_| dir.clone());
         if data.is_some_and(|data| real.starts_with(data)) {
-            return Err(ClientError::refused(format!(
-                "the key directory {} is inside the data directory\n\
-                     The daemon could read your keys there. Set $DJDNS_KEYS to another directory",
-                dir.display()
-            )));
+            return Err(ClientError::refused(
+                message!("the key directory {} is inside the data directory", dir.display())
+                    .cause("The daemon could read your keys there")
+                    .step("Set $DJDNS_KEYS to another directory")
+                    .joined(". "),
+            ));
         }
         Ok(Keyring { dir, client: client.new_sharing_connection() })
     }
@@ -142,14 +149,13 @@ impl Keyring {
     ///
     /// # Errors
     /// That there is none, or more than one.
-    pub(crate) fn sole_key(&self, how: &str) -> Result<StoredKey> {
+    pub(crate) fn sole_key(&self, how: Step) -> Result<StoredKey> {
         match &self.names()?[..] {
             [] => Err(self.missing_key_error(None)),
             [name] => self.get(name),
-            names => Err(ClientError::refused(format!(
-                "you have several keys: {}. {how}",
-                names.join(", ")
-            ))),
+            names => Err(ClientError::refused(
+                message!("you have several keys: {}", names.join(", ")).step(how).joined(". "),
+            )),
         }
     }
 
@@ -263,11 +269,12 @@ impl Keyring {
         let names = self.names().unwrap_or_default();
         let similar = names.iter().filter(|own| own.eq_ignore_ascii_case(name));
         let name = similar.min_by_key(|own| *own != name).map_or(name, String::as_str);
-        ClientError::refused(format!(
-            "you already have a key `{name}`\n\
-                     Its file is {}. Choose another name",
-            self.path(name).display()
-        ))
+        ClientError::refused(
+            message!("you already have a key `{name}`")
+                .cause(format!("Its file is {}", self.path(name).display()))
+                .step("Choose another name")
+                .joined(". "),
+        )
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -282,11 +289,10 @@ impl Keyring {
 pub(crate) fn check_name(name: &str) -> Result<()> {
     if !is_valid_key_name(name) {
         let shown = truncate_with_length(name.to_owned(), NAME_CHARS_MAX);
-        return Err(ClientError::invalid(format!(
-            "`{shown}` cannot be the name of a key\n\
-                 Use up to {NAME_CHARS_MAX} letters, digits, `.`, `_` \
-             and `-`"
-        )));
+        return Err(ClientError::invalid(
+            message!("`{shown}` cannot be the name of a key")
+                .step(format!("Use up to {NAME_CHARS_MAX} letters, digits, `.`, `_` and `-`")),
+        ));
     }
     Ok(())
 }
@@ -295,9 +301,12 @@ pub(crate) fn check_name(name: &str) -> Result<()> {
 fn check_file_name(platform: Platform, name: &str) -> Result<()> {
     match file_names::refusal(platform, &format!("{name}.{EXTENSION}")) {
         None => Ok(()),
-        Some(reason) => Err(ClientError::invalid(format!(
-            "`{name}` cannot be the name of a key\n{reason}. Choose another name"
-        ))),
+        Some(reason) => Err(ClientError::invalid(
+            message!("`{name}` cannot be the name of a key")
+                .cause(reason)
+                .step("Choose another name")
+                .joined(". "),
+        )),
     }
 }
 
@@ -330,14 +339,15 @@ fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
     let meta =
         file.metadata().map_err(|error| ClientError::from_file_error("read", path, &error))?;
     if !permissions::is_private(path) && permissions::has_modes(path) {
-        return Err(ClientError::refused(format!(
-            "other users can read the key file {}{}\n\
-                 Run {}\n\
-                 If the key may have been copied, replace it with a new key",
-            path.display(),
-            permissions::mode_note(permissions::mode(&meta)),
-            permissions::private_step(path).to_text()
-        )));
+        return Err(ClientError::refused(
+            message!(
+                "other users can read the key file {}{}",
+                path.display(),
+                permissions::mode_note(permissions::mode(&meta))
+            )
+            .step(step!("Run ").and(permissions::private_step(path)))
+            .step("If the key may have been copied, replace it with a new key"),
+        ));
     }
     let text = file::read_text(&mut file).map_err(|error| match error.kind() {
         io::ErrorKind::InvalidData => damaged_file_error(path, &KeyFileError::NotAKeyFile),
@@ -347,11 +357,10 @@ fn read_secret(path: &Path) -> Result<Option<Zeroizing<String>>> {
 }
 
 fn damaged_file_error(path: &Path, refusal: &KeyFileError) -> ClientError {
-    ClientError::refused(format!(
-        "the key file {} is damaged: {refusal}\n\
-             Restore it from a copy, or move it out of the key directory",
-        path.display()
-    ))
+    ClientError::refused(
+        message!("the key file {} is damaged: {refusal}", path.display())
+            .step("Restore it from a copy, or move it out of the key directory"),
+    )
 }
 
 #[cfg(test)]
@@ -414,11 +423,11 @@ mod tests {
     fn the_only_key_is_the_default() {
         let dir = tempfile::tempdir().unwrap();
         let ring = Keyring::at(dir.path());
-        assert!(said(ring.sole_key("say which")).contains("djdns key new"));
+        assert!(said(ring.sole_key("say which".into())).contains("djdns key new"));
         ring.add("bob", key(2)).unwrap();
-        assert_eq!(ring.sole_key("say which").unwrap().name, "bob");
+        assert_eq!(ring.sole_key("say which".into()).unwrap().name, "bob");
         ring.add("alice", key(1)).unwrap();
-        assert!(said(ring.sole_key("say which")).contains("alice, bob"));
+        assert!(said(ring.sole_key("say which".into())).contains("alice, bob"));
         assert_eq!(ring.find_by_public_key(&key(1).public()).unwrap().unwrap().name, "alice");
         assert!(ring.find_by_public_key(&key(3).public()).unwrap().is_none());
     }

@@ -93,9 +93,11 @@ impl AutoApprover {
         result.unwrap_or_else(|error| {
             self.handled.clear();
             if !was_failing {
-                client.warn(format!(
-                    "{error}\nOwners' requests are approved again when that is solved"
-                ));
+                client.warn(
+                    error
+                        .message()
+                        .cause("Owners' requests are approved again when that is solved"),
+                );
             }
             RETRY_DELAY
         })

@@ -7,6 +7,7 @@ use std::{
 };
 
 use djdns_api::{problem::notices::NoticeTarget, text::news::Notice};
+use djdns_base::util::message::message;
 use djdns_os::{clock, desktop, platform::Platform, process};
 
 use super::post::{self, NtfyTopic};
@@ -81,7 +82,7 @@ impl NoticeChannel {
     }
 
     pub(super) fn to_send_error(&self, cause: &anyhow::Error) -> ClientError {
-        ClientError::refused(format!("cannot send a notice to {}\nCause: {cause}", self.name()))
+        ClientError::refused(message!("cannot send a notice to {}", self.name(); "Cause: {cause}"))
     }
 }
 

@@ -9,7 +9,7 @@ use djdns_api::{
     text::error::action::WATCHER_LOCK_HOLDER,
     user_files::NOTICES_DIR,
 };
-use djdns_base::util::version::compare_minor_versions;
+use djdns_base::util::{message::message, version::compare_minor_versions};
 use djdns_os::{
     clock, launcher,
     lock_file::{LockError, LockFile, LockHolder},
@@ -122,7 +122,8 @@ impl Client {
             return Ok(());
         }
         Err(ClientError::refused(
-            "the running watcher for notices cannot be stopped\nEnd it yourself, or log out and in again",
+            message!("the running watcher for notices cannot be stopped")
+                .step("End it yourself, or log out and in again"),
         ))
     }
 

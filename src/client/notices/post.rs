@@ -8,6 +8,7 @@ use std::{
 use anyhow::{Context, anyhow, ensure};
 use bytes::Bytes;
 use djdns_api::text::news::Notice;
+use djdns_base::util::message::message;
 use djdns_dns::forward::secure::{CertificateDateCheck, Roots, UpstreamTlsClient};
 use http::{HeaderValue, Request, StatusCode, Uri, header};
 use http_body_util::Full;
@@ -51,7 +52,8 @@ fn bearer_header(token: &str) -> Result<HeaderValue> {
     let header = HeaderValue::try_from(format!("Bearer {token}")).ok().filter(|_| is_word);
     let mut header = header.ok_or_else(|| {
         ClientError::invalid(
-            "this is not an access token of ntfy\nA token is one word that begins with tk_",
+            message!("this is not an access token of ntfy")
+                .cause("A token is one word that begins with tk_"),
         )
     })?;
 
@@ -68,8 +70,9 @@ pub(super) fn parse_topic_url(url: &str) -> Result<Uri> {
     };
     url.parse().ok().filter(is_usable).ok_or_else(|| {
         ClientError::invalid(
-            "this is not the address of an ntfy topic\n\
-             An address looks like https://ntfy.sh/TOPIC, and has no user name or password",
+            message!("this is not the address of an ntfy topic").cause(
+                "An address looks like https://ntfy.sh/TOPIC, and has no user name or password",
+            ),
         )
     })
 }

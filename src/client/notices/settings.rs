@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use data_encoding::HEXLOWER;
 use djdns_api::user_files::{NOTICES_DIR, UserFile};
+use djdns_base::util::message::message;
 use djdns_os::{permissions, random};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -94,10 +95,12 @@ impl NoticeSettings {
         }
 
         let suffix = HEXLOWER.encode(&random::bytes::<8>());
-        Err(ClientError::invalid(format!(
-            "strangers could guess this topic, and read your notices at {PUBLIC_SERVER}\n\
-             Choose a longer topic, such as https://{PUBLIC_SERVER}/{topic}-{suffix}"
-        )))
+        Err(ClientError::invalid(
+            message!("strangers could guess this topic, and read your notices at {PUBLIC_SERVER}")
+                .step(format!(
+                    "Choose a longer topic, such as https://{PUBLIC_SERVER}/{topic}-{suffix}"
+                )),
+        ))
     }
 
     /// The channel for the address.

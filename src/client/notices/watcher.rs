@@ -140,7 +140,8 @@ impl<'c> NoticeWatcher<'c> {
                     (known, failures) = (None, failures.saturating_add(1));
                     // A single failure is a restart of the daemon.
                     if failures == 2 {
-                        self.client.warn(format!("{error}\nNotices continue when that is solved"));
+                        self.client
+                            .warn(error.message().cause("Notices continue when that is solved"));
                     }
                     // `status` names a missing or older daemon by itself.
                     let is_daemon =
@@ -373,7 +374,7 @@ impl ChannelSender {
                     return Err(error);
                 }
                 if pace.record_failure(clock::boot_clock_now()) {
-                    client.warn(format!("{error}\ndjdns tries again later"));
+                    client.warn(error.message().cause("djdns tries again later"));
                 }
                 return Ok(Duration::ZERO);
             }

@@ -12,8 +12,13 @@ use djdns_api::{
     limits::{CANDIDATE_PAGE_RETENTION, JOIN_LOOKED_EVERY, JOIN_PATIENCE},
     page::{FetchState, JoinProgress},
     report::replacement::{NameSource, ReplacementComparison},
+    text::display_domain,
 };
-use djdns_base::{id::Id, limits::MEETING_PUNCH_DURATION};
+use djdns_base::{
+    id::Id,
+    limits::MEETING_PUNCH_DURATION,
+    util::message::{Message, message},
+};
 use djdns_os::clock;
 use djdns_page::name::Name;
 
@@ -77,10 +82,10 @@ impl Client {
 /// Refuses a name that never resolves from a page.
 pub fn check_name(name: &Name) -> Result<()> {
     if name.labels().last().is_some_and(|label| label == b"localhost") {
-        return Err(ClientError::refused(format!(
-            "{name} never resolves from a page\n\
-             Every machine resolves this name locally (RFC 6761). Nothing was changed"
-        )));
+        return Err(ClientError::refused(
+            message!("{} never resolves from a page", display_domain(name))
+                .cause("Every machine resolves this name locally (RFC 6761). Nothing was changed"),
+        ));
     }
     Ok(())
 }
@@ -178,24 +183,23 @@ impl NewAnchor<'_> {
             if missing.is_some() {
                 client.warn(format!(
                     "names below {} do not resolve until the new page arrives",
-                    self.name
+                    display_domain(self.name)
                 ));
             }
             return Ok(());
         }
         let risk = match missing {
             Some(fetch) => Risk::new(
-                format!(
-                    "{facts}\n\
-                     State of the download: {}\n\
-                     The search continues for {} minutes: run this command again",
-                    fetch,
-                    CANDIDATE_PAGE_RETENTION.as_secs() / 60
-                ),
+                Message::new(facts)
+                    .then(message!("State of the download: ").because(fetch.message()))
+                    .cause(format!(
+                        "The search continues for {} minutes: run this command again",
+                        CANDIDATE_PAGE_RETENTION.as_secs() / 60
+                    )),
                 "Trust the page without a comparison?",
             ),
             None => Risk::new(
-                format!("{facts}\nCheck the new page id with participants you know"),
+                Message::new(facts).step("Check the new page id with participants you know"),
                 "Replace the page on this machine?",
             ),
         };
@@ -244,7 +248,9 @@ impl NewAnchor<'_> {
         while is_expected(client, trusted.state()) && clock::monotonic_now() < gives_up_at {
             // The user can change the setting while the search continues.
             if refused.is_none() {
-                refused = client.find_network_problem().inspect(|problem| client.warn(problem));
+                refused = client
+                    .find_network_problem()
+                    .inspect(|problem| client.warn_of_problem(problem));
             }
             // The node waits for the page, unless it cannot be stored.
             clock::pause(JOIN_LOOKED_EVERY);

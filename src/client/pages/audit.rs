@@ -9,7 +9,10 @@ use std::{
 };
 
 use djdns_api::{control::calls, report::history::AuditRow};
-use djdns_base::{time, util::text_file};
+use djdns_base::{
+    time,
+    util::{message::step, text_file},
+};
 
 use crate::{Client, ClientError, Result, input::InputLimit, json, limits::AUDIT_EXCESS_BYTES_MAX};
 
@@ -84,7 +87,8 @@ pub fn input_size_limit(rows: &[AuditRow]) -> InputLimit<'static> {
         format_row(row, AuditFormat::Json).len().max(format_row(row, AuditFormat::Csv).len()) as u64
     };
     let bytes = 2 * rows.iter().map(longest).sum::<u64>() + AUDIT_EXCESS_BYTES_MAX;
-    let remedy = "Check that it is an export of this page, and that this node is up to date";
+    let remedy =
+        || step!("Check that it is an export of this page, and that this node is up to date");
     InputLimit { bytes: bytes.next_multiple_of(1 << 20), of: "an export of this log", remedy }
 }
 

@@ -23,6 +23,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::message::message,
 };
 use djdns_governance::presence::Presence;
 use djdns_os::clock;
@@ -65,10 +66,10 @@ impl Client {
             self.show_note(moved);
         }
         if !carried.left.is_empty() {
-            self.warn_with_remedy(text::carry_over::describe_leftover_items(
+            self.warn(text::carry_over::describe_leftover_items(
                 &carried.pages,
                 &carried.left,
-                None,
+                false,
             ));
         }
     }
@@ -90,9 +91,9 @@ impl Client {
             Ok(Some(carried)) => self.show_carried_over(&carried),
             Ok(None) => {}
             Err(error) => {
-                self.report_omission(format!(
-                    "some settings of this machine have not moved\n{error}"
-                ));
+                self.report_omission(
+                    message!("some settings of this machine have not moved").then(error.message()),
+                );
             }
         }
     }

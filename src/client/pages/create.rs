@@ -3,8 +3,12 @@
 //! The daemon founds and imports pages at a low priority, so that DNS responses stay fast. While other programs keep all processors busy,
 //! even a small page can take many seconds.
 
-use djdns_api::{control::calls, error::note::ActionNote, text::root_names};
-use djdns_base::{id::Id, key::PublicKey, util::advice::advice};
+use djdns_api::{
+    control::calls,
+    error::note::ActionNote,
+    text::{display_domain, root_names},
+};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::founding;
 use djdns_os::{clock, random};
 use djdns_page::{
@@ -114,7 +118,7 @@ impl Client {
         }
         let page = stage::upload_and_found(self, Rdata(genesis.encode().into()), entries)?;
         if let Some(warning) = &warning {
-            self.warn_with_remedy(warning.clone());
+            self.warn(warning.clone());
         }
 
         let page = Page::from_summary(page);
@@ -123,13 +127,13 @@ impl Client {
                 .call(calls::tree::ListUnservedRootNames { root: page.id, agrees: None })?
                 .public;
             if !public.is_empty() {
-                self.warn_with_remedy(root_names::warn_unserved_for_readers(&public));
+                self.warn(root_names::warn_unserved_for_readers(&public));
             }
         }
         Ok(CreatedPage {
             page,
             survival: Survival::from_powers(powers, parameters),
-            warning: warning.map(|warning| warning.to_string()),
+            warning: warning.map(|warning| warning.to_text()),
         })
     }
 }
@@ -139,10 +143,16 @@ fn warn_of_same_name_pages(client: &mut Client, name: &Name) -> Result<()> {
     let pages = lookup::list_all_pages(client)?;
     for other in pages.iter().filter(|page| page.name == *name && !page.demonstration) {
         let used = if other.linked { ", which is in use" } else { "" };
-        client.warn_with_remedy(advice!(
-            "the name {name} already has a page{used}: {}", other.page_id;
-            "This command founds another page with that name, and only one page can be linked"
-        ));
+        client.warn(
+            message!(
+                "the name {} already has a page{used}: {}",
+                display_domain(name),
+                other.page_id
+            )
+            .cause(
+                "This command founds another page with that name, and only one page can be linked",
+            ),
+        );
     }
     Ok(())
 }
@@ -184,15 +194,15 @@ mod tests {
         let check = |name: &str, expect: Option<&str>| {
             let note = check_name_exists_outside(&Name::parse(name).unwrap());
             let said = note.map(|note| {
-                djdns_api::text::error::note::describe(&note, &PublicKey::stub).to_string()
+                djdns_api::text::error::note::describe(&note, &PublicKey::stub).to_text()
             });
             assert_eq!(said.is_some(), expect.is_some(), "{name}: {said:?}");
             assert!(said.is_none_or(|said| said.contains(expect.unwrap_or_default())), "{name}");
         };
         check("com", Some("`allow-tld = [\"com\"]`"));
-        check("club.com", Some("public club.com."));
+        check("club.com", Some("public club.com on"));
         check("localhost", Some("never resolves from a page"));
-        check("a.localhost", Some("a.localhost. never resolves"));
+        check("a.localhost", Some("a.localhost never resolves"));
         for free in [".", "ourclub", "ct", "com.ct", "localhost.ct"] {
             check(free, None);
         }

@@ -6,6 +6,7 @@ use djdns_api::{
     control::calls, draft::PageSelector, error::note::ActionNote, page::PageEntriesChunk,
     text::change::diff::format_rdata,
 };
+use djdns_base::util::message::{message, step};
 use djdns_page::{
     apex::Nameservers,
     bundle,
@@ -49,12 +50,16 @@ impl ExportOptions {
     pub fn check(&self) -> Result<()> {
         if self.format == ExportFormat::Bundle && self.height.is_some() {
             return Err(ClientError::invalid(
-                "a bundle always has the whole history. Omit --height, or export a zone file",
+                message!("a bundle always has the whole history")
+                    .step(step!("Omit " {"--height"} ", or export a zone file"))
+                    .joined(". "),
             ));
         }
         if self.format == ExportFormat::Snapshot && self.height.is_some() {
             return Err(ClientError::invalid(
-                "a snapshot always has the newest seal. Omit --height, or export a zone file",
+                message!("a snapshot always has the newest seal")
+                    .step(step!("Omit " {"--height"} ", or export a zone file"))
+                    .joined(". "),
             ));
         }
         Ok(())
@@ -239,8 +244,10 @@ fn export_zone_file(
     }
     if !are_public {
         client.show_hint(
-            "the SOA and NS records name this machine, so the file is not for the public DNS\n\
-             To name other nameservers, set them under [public] in the configuration",
+            message!(
+                "the SOA and NS records name this machine, so the file is not for the public DNS"
+            )
+            .step("To name other nameservers, set them under [public] in the configuration"),
         );
     }
     Ok(())

@@ -3,9 +3,12 @@
 use djdns_api::{
     control::calls,
     report::{ForgetReport, PageSummary},
-    text::error::action::suggest_exporting_copy,
+    text::{display_domain, steps},
 };
-use djdns_base::{id::Id, util::plural::format_count};
+use djdns_base::{
+    id::Id,
+    util::{message::Message, plural::format_count},
+};
 use djdns_page::name::Name;
 
 use crate::{Client, ClientError, Result, Risk, pages::lookup};
@@ -66,14 +69,14 @@ impl Client {
 
 /// Asks the user before the only copy of something may be deleted.
 fn confirm_data_loss(client: &mut Client, page: &str) -> Result<()> {
-    let Some((lost, copy)) = describe_data_loss(client, page)? else { return Ok(()) };
+    let Some(loss) = describe_data_loss(client, page)? else { return Ok(()) };
     client
-        .require_consent(&Risk::new(format!("{lost}\n{copy}"), "Delete the page now?"), false)
+        .require_consent(&Risk::new(loss, "Delete the page now?"), false)
         .map_err(|error| error.map_no_consent(|message| ClientError::OnlyCopy { message }))
 }
 
 /// The data that would be lost with a page, and how to make a copy; `None` if other nodes have all of it.
-fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String, String)>> {
+fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<Message>> {
     let report = match client.page_summary(page) {
         Ok(report) => report,
         Err(ClientError::Failed(_)) => {
@@ -87,11 +90,11 @@ fn describe_data_loss(client: &mut Client, page: &str) -> Result<Option<(String,
     }
     let own = client.call(calls::CountOwnStatements { page: page.to_owned() })?;
     let lost = describe_unshared_data(&report, own);
-    Ok(lost.map(|lost| (lost, suggest_exporting_copy(page))))
+    Ok(lost.map(|lost| Message::new(lost).step(steps::export_copy("Keep a copy with ", page))))
 }
 
 /// [`describe_data_loss`] for a damaged page, whose log cannot say where its statements were made.
-fn describe_damaged_page_loss(page: &PageSummary, meant: &str) -> Option<(String, String)> {
+fn describe_damaged_page_loss(page: &PageSummary, meant: &str) -> Option<Message> {
     let name = page.title();
     let is_id = meant.len() >= 6 && page.page_id.has_hex_prefix(meant);
     let is_meant = is_id || name.trim_end_matches('.') == meant.trim_end_matches('.');
@@ -100,7 +103,7 @@ fn describe_damaged_page_loss(page: &PageSummary, meant: &str) -> Option<(String
         true => format!("{name} is too large to be read here, and its log may be the only copy"),
         false => format!("{name} is damaged, and the rest of its log may be the only copy"),
     };
-    Some((lost, format!("Copy pages/{} in the data directory", page.page_id)))
+    Some(Message::new(lost).step(format!("Copy pages/{} in the data directory", page.page_id)))
 }
 
 fn describe_unshared_data(page: &PageSummary, own: usize) -> Option<String> {
@@ -115,7 +118,7 @@ fn describe_unshared_data(page: &PageSummary, own: usize) -> Option<String> {
         n => format!(", with {}", format_count(n, "proposal")),
     };
     let made = format_count(own, "statement");
-    let name = &page.name;
+    let name = display_domain(&page.name);
     (own > 0).then(|| format!("{name} has {made} that may exist only on this machine{open}"))
 }
 
@@ -129,7 +132,7 @@ mod tests {
     fn own_statements_are_counted_before_deletion() {
         let page = PageSummary::example("ct.");
         assert_eq!(describe_unshared_data(&page, 0), None);
-        assert!(describe_unshared_data(&page, 1).unwrap().contains("ct. has 1 statement that may"));
+        assert!(describe_unshared_data(&page, 1).unwrap().contains("ct has 1 statement that may"));
 
         let lost = |peers: usize, silent: usize, in_step: bool| {
             let others = Alongside { peers, silent, in_step, ..Alongside::default() };

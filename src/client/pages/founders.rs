@@ -16,7 +16,12 @@ use std::collections::HashMap;
 use djdns_api::text::{plain_text::join_lines, truncate_with_length};
 use djdns_base::{
     key::PublicKey,
-    util::{pasted, plural::format_count, text_file},
+    util::{
+        message::{Message, message},
+        pasted,
+        plural::format_count,
+        text_file,
+    },
 };
 use djdns_page::limits::TOTAL_POWER_MAX;
 
@@ -36,64 +41,96 @@ const FORMULA_ERRORS: [&str; 7] =
 const CELL_CHARS_MAX: usize = 80;
 
 /// Why a file names no founders. Lines count from 1.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FoundersFileError {
-    #[error("the file is not text: {0}\nSave a spreadsheet as CSV")]
     NotText(String),
-    #[error("the file has no key\nWrite one key on each line. A key begins with did:key:z6Mk")]
     Empty,
-    #[error(
-        "line {line} has no key\nEach line needs a whole key, which begins with did:key:z6Mk or z6Mk. If it is a title or a note, remove it, or put # in front"
-    )]
     NoKey { line: usize },
-    #[error(
-        "line {line} has an invalid key: `{cell}`\nThe key may be cut off, or have a typing error"
-    )]
     InvalidKey { line: usize, cell: String },
-    #[error(
-        "line {line} has the total {stated}, but the powers add up to {sum}\nCheck that no founder is missing"
-    )]
     WrongTotal { line: usize, stated: u32, sum: u64 },
-    #[error("line {line} has several keys\nWrite one key on each line")]
     SeveralKeys { line: usize },
-    #[error(
-        "line {line} repeats the key of line {first}\nList each key once, with its whole power"
-    )]
     Repeated { line: usize, first: usize },
-    #[error(
-        "line {line} has an invalid power: `{cell}`\nA power is a whole number from 1 to {TOTAL_POWER_MAX}"
-    )]
     InvalidPower { line: usize, cell: String },
-    #[error(
-        "line {line} has the number `{cell}` in a column that may be the power\nName the column of powers `power` in a first line, with whole numbers, or remove the numbers"
-    )]
     UnknownColumn { line: usize, cell: String },
 }
 
+impl FoundersFileError {
+    pub fn message(&self) -> Message {
+        match self {
+            FoundersFileError::NotText(text) => {
+                message!("the file is not text: {text}").step("Save a spreadsheet as CSV")
+            }
+            FoundersFileError::Empty => message!("the file has no key")
+                .step("Write one key on each line")
+                .cause("A key begins with did:key:z6Mk")
+                .joined(". "),
+            FoundersFileError::NoKey { line } => message!("line {line} has no key")
+                .cause("Each line needs a whole key, which begins with did:key:z6Mk or z6Mk")
+                .step("If it is a title or a note, remove it, or put # in front")
+                .joined(". "),
+            FoundersFileError::InvalidKey { line, cell } => {
+                message!("line {line} has an invalid key: `{cell}`")
+                    .cause("The key may be cut off, or have a typing error")
+            }
+            FoundersFileError::WrongTotal { line, stated, sum } => {
+                message!("line {line} has the total {stated}, but the powers add up to {sum}")
+                    .step("Check that no founder is missing")
+            }
+            FoundersFileError::SeveralKeys { line } => {
+                message!("line {line} has several keys").step("Write one key on each line")
+            }
+            FoundersFileError::Repeated { line, first } => {
+                message!("line {line} repeats the key of line {first}")
+                    .step("List each key once, with its whole power")
+            }
+            FoundersFileError::InvalidPower { line, cell } => {
+                message!("line {line} has an invalid power: `{cell}`")
+                    .cause(format!("A power is a whole number from 1 to {TOTAL_POWER_MAX}"))
+            }
+            FoundersFileError::UnknownColumn { line, cell } => {
+                message!("line {line} has the number `{cell}` in a column that may be the power")
+                    .step("Name the column of powers `power` in a first line, with whole numbers, or remove the numbers")
+            }
+        }
+    }
+}
+
 /// What a file may have meant otherwise than it is read. Lines count from 1.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FoundersDoubt {
-    #[error(
-        "line {line} begins with #, so its key is no founder{}\nIf it should be, remove the #",
-        further_lines(*.others)
-    )]
     KeyInComment { line: usize, others: usize },
-    #[error(
-        "line {line} has no key, and is read as the names of the columns\nIf it is a founder, add the key"
-    )]
     RowAsHeader { line: usize },
-    #[error(
-        "line {line} has `{cell}`, which is not read as a power\nIf it is one, name its column `power` in a first line"
-    )]
     UnusedNumber { line: usize, cell: String },
-    #[error(
-        "the powers are read from the column `{used}`, and not from `{unused}`\nTo use that, rename the first of them"
-    )]
     SecondPowerColumn { used: String, unused: String },
-    #[error(
-        "line {line} has `{cell}` where other lines have a power, and gets the power 1\nIf that is wrong, write its power there"
-    )]
     MissingPower { line: usize, cell: String },
+}
+
+impl FoundersDoubt {
+    pub fn message(&self) -> Message {
+        match self {
+            FoundersDoubt::KeyInComment { line, others } => message!(
+                "line {line} begins with #, so its key is no founder{}",
+                further_lines(*others)
+            )
+            .step("If it should be, remove the #"),
+            FoundersDoubt::RowAsHeader { line } => {
+                message!("line {line} has no key, and is read as the names of the columns")
+                    .step("If it is a founder, add the key")
+            }
+            FoundersDoubt::UnusedNumber { line, cell } => {
+                message!("line {line} has `{cell}`, which is not read as a power")
+                    .step("If it is one, name its column `power` in a first line")
+            }
+            FoundersDoubt::SecondPowerColumn { used, unused } => {
+                message!("the powers are read from the column `{used}`, and not from `{unused}`")
+                    .step("To use that, rename the first of them")
+            }
+            FoundersDoubt::MissingPower { line, cell } => message!(
+                "line {line} has `{cell}` where other lines have a power, and gets the power 1"
+            )
+            .step("If that is wrong, write its power there"),
+        }
+    }
 }
 
 fn further_lines(count: usize) -> String {
@@ -455,7 +492,8 @@ mod tests {
         ] {
             let Founders { members, doubts } = read_text(text).unwrap();
             assert_eq!((members, doubts.len()), (vec![(key(1), 1)], 1), "{text:?}");
-            assert!(doubts[0].to_string().starts_with(start), "{text:?}: {}", doubts[0]);
+            let doubt = doubts[0].message().to_text();
+            assert!(doubt.starts_with(start), "{text:?}: {doubt}");
         }
     }
 
@@ -494,7 +532,7 @@ mod tests {
             ("key,power\n", "the file has no key"),
             ("PK\u{3}\u{4}\u{14}\0", "the file is not text"),
         ] {
-            let refusal = read_text(text).unwrap_err().to_string();
+            let refusal = read_text(text).unwrap_err().message().to_text();
             assert!(refusal.starts_with(start), "{text:?}: {refusal}");
         }
     }

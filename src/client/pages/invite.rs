@@ -1,7 +1,12 @@
 //! Makes the line with which people join a page.
 
-use djdns_api::{control::calls, error::action::ActionError, report::PageSummary};
-use djdns_base::id::Id;
+use djdns_api::{
+    control::calls, error::action::ActionError, report::PageSummary, text::display_domain,
+};
+use djdns_base::{
+    id::Id,
+    util::{message::message, people::DisplayNames},
+};
 use djdns_page::name::Name;
 
 use crate::{Client, HostOptions, Result, dht_entry, participant};
@@ -45,7 +50,7 @@ impl Client {
             )?;
             self.show_note(format!(
                 "no node hosted {}, so this machine now hosts it for {} and receives requests to join",
-                page.name, own.name
+                display_domain(&page.name), own.name
             ));
         }
         build_invitation(self, page)
@@ -67,7 +72,10 @@ pub fn build_invitation(client: &mut Client, page: &PageSummary) -> Result<Invit
     dht_entry::permit_dht(client, Some(id), true);
     let (line, has_address) = client.invitation_line(&page.page_id.to_string())?;
     if let Some(Some(problem)) = client.call_if_possible(calls::transfer::FindIsolation) {
-        client.warn(format!("for now this invitation works only on this network\n{problem}"));
+        client.warn(
+            message!("for now this invitation works only on this network")
+                .then(problem.message(&DisplayNames::unnamed())),
+        );
     }
     if !has_address {
         client.show_hint(

@@ -11,6 +11,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::message::message,
 };
 use djdns_beacon::{
     Code, Invitation, InvitationRefusal, hints::ConnectionHints, web_address::WebAddress,
@@ -178,7 +179,7 @@ impl Client {
         let is_new = presence.as_ref().is_none_or(|own| own.sequence == 0);
         if let Some(own) = presence.filter(|own| !own.node.is_empty()) {
             if let Some(name) = options.name.as_deref().filter(|name| own.name() != Some(*name)) {
-                self.warn_with_remedy(explain_unchanged_name(&trusted.name, name));
+                self.warn(explain_unchanged_name(&trusted.name, name));
             }
             return Ok(());
         }
@@ -190,7 +191,7 @@ impl Client {
             && options.hosts_member
             && let Err(error) = self.host_for_member(trusted, member, options)
         {
-            self.warn_with_remedy(advise_member_without_node(&trusted.name, &error));
+            self.warn(advise_member_without_node(&trusted.name, &error.message()));
         }
         Ok(())
     }
@@ -353,11 +354,10 @@ pub(crate) fn load_or_create_signer(
     let stored = ring.add(name, KeyFile::plain(&key))?;
     client.show_note_of_kind(
         NoteKind::NewKey,
-        format!(
-            "you have a new key, {name}: {}\n\
- Keep this file secret, and keep a copy in a safe place. You cannot vote without it",
-            stored.path.display()
-        ),
+        message!("you have a new key, {name}: {}", stored.path.display())
+            .step("Keep this file secret, and keep a copy in a safe place")
+            .cause("You cannot vote without it")
+            .joined(". "),
     );
     Ok((key, name.to_owned()))
 }

@@ -5,7 +5,7 @@ use djdns_api::{
     text::trust::warn_before_history_switch,
     trust::{KnownSealComparison, TrustFault, TrustProblem},
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::people::DisplayNames};
 use djdns_governance::known_seal::{KnownSeal, KnownSealAgreement};
 
 use crate::{Client, ClientError, Result, Risk};
@@ -30,10 +30,11 @@ pub fn require_known_seal(
         KnownSealAgreement::Behind | KnownSealAgreement::Unproved => {
             let problem =
                 TrustProblem { page, name: copy.name, fault: TrustFault::Unconfirmed(known) };
+            let message = problem.message(&DisplayNames::unnamed());
             if !copy.is_in_use {
-                return Err(ClientError::refused(problem));
+                return Err(ClientError::refused(message));
             }
-            client.warn(problem);
+            client.warn(message);
             Ok(())
         }
     }

@@ -80,7 +80,7 @@ impl Client {
         check_name(name)?;
         let (before, copy) = self.call(calls::ChooseLightCopy { name: name.clone(), page })?;
         if let Some(copy) = copy {
-            self.show_note(copy.to_string());
+            self.show_note(copy.message());
         }
         let trusted = self.trust_page(name, page, replace);
         if trusted.is_err() {

@@ -5,7 +5,10 @@
 use djdns_api::{
     control::calls, error::action::ActionError, report::PageSummary, text::display_domain,
 };
-use djdns_base::{id::Id, util::plural::join_displayed};
+use djdns_base::{
+    id::Id,
+    util::{message::message, plural::join_displayed},
+};
 use djdns_page::name::Name;
 
 use crate::{Client, ClientError, Result};
@@ -29,13 +32,18 @@ pub(crate) fn find_by_name(client: &mut Client, name: &Name) -> Result<Id> {
     let name = display_domain(name);
     match &pages[..] {
         [page] => Ok(page.page_id),
-        [] => Err(ClientError::not_found(format!(
-            "this machine has no page named {name}\nGive the page's id, or an invitation to it"
-        ))),
-        _ => Err(ClientError::refused(format!(
-            "this machine has several pages named {name}\nGive one of their ids: {}",
-            join_displayed(pages.iter().map(|page| page.page_id.short()), ", ")
-        ))),
+        [] => Err(ClientError::not_found(
+            message!("this machine has no page named {}", display_domain(name))
+                .step("Give the page's id, or an invitation to it"),
+        )),
+        _ => Err(ClientError::refused(
+            message!("this machine has several pages named {}", display_domain(name)).step(
+                format!(
+                    "Give one of their ids: {}",
+                    join_displayed(pages.iter().map(|page| page.page_id.short()), ", ")
+                ),
+            ),
+        )),
     }
 }
 
@@ -73,10 +81,11 @@ fn match_id_prefix(pages: &[PageSummary], digits: &str) -> Result<Id> {
         _ => {
             let list: Vec<String> =
                 found.iter().map(|page| format!("{} ({})", page.page_id, page.title())).collect();
-            Err(ClientError::refused(format!(
-                "`{digits}` matches several pages\n{}\nGive more digits",
-                list.join("\n")
-            )))
+            Err(ClientError::refused(
+                message!("`{digits}` matches several pages")
+                    .cause(list.join("\n"))
+                    .step("Give more digits"),
+            ))
         }
     }
 }

@@ -138,7 +138,7 @@ impl Client {
             if self.confirm(&new_seal_question(&link.name))? {
                 let _ = self
                     .request_newer_known_seal(parent, link, None)
-                    .inspect_err(|error| self.warn(error));
+                    .inspect_err(|error| self.warn(error.message()));
             } else {
                 self.record_seal_requested(&link.into());
             }

@@ -17,7 +17,10 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::sort::CompactSort,
+    util::{
+        message::{Message, message, step},
+        sort::CompactSort,
+    },
 };
 use djdns_governance::{seal::quorum, sealing::is_far_ahead};
 use djdns_os::clock;
@@ -139,8 +142,8 @@ impl Client {
         let Some(mut inactive) = self.call(calls::successors::ListInactiveMembers { page: id })?
         else {
             return Err(ClientError::refused(
-                "this machine cannot tell yet which members are active, so nothing was changed\n\
-                 Try again while it is online with the machines of most members, or once it has run on seven days",
+                message!("this machine cannot tell yet which members are active, so nothing was changed")
+                    .step("Try again while it is online with the machines of most members, or once it has run on seven days"),
             ));
         };
 
@@ -239,9 +242,12 @@ impl Client {
         }
 
         if has_warning && options.refuse_few_signers {
-            return Err(ClientError::refused(format!(
-                "{card}\nNothing was changed. Keep these members, or agree to found the page anyway"
-            )));
+            return Err(ClientError::refused(
+                Message::new(card)
+                    .cause("Nothing was changed")
+                    .step("Keep these members, or agree to found the page anyway")
+                    .joined(". "),
+            ));
         }
         if self.may_ask(QuestionKind::Dialogue) && !options.accept_leftovers {
             if !self.confirm(&format!("{card}\nGo on without them?"))? {
@@ -279,12 +285,14 @@ impl Client {
             return Ok(());
         };
 
-        let facts = format!("{}\n{}", warning.fact, warning.remedy);
         if options.refuse_few_signers {
-            Err(ClientError::refused(format!(
-                "{facts}\nNothing was changed. Leave out more members, or agree to found the page anyway"
-            )))
-        } else if self.confirm(&format!("{facts}\nFound the new page anyway?"))? {
+            Err(ClientError::refused(
+                warning
+                    .cause("Nothing was changed")
+                    .step("Leave out more members, or agree to found the page anyway")
+                    .joined(". "),
+            ))
+        } else if self.confirm(&format!("{}\nFound the new page anyway?", warning.to_text()))? {
             Ok(())
         } else {
             Err(ClientError::refused("nothing was changed"))
@@ -296,7 +304,7 @@ impl Client {
         let succession = self.fetch_succession(&old.to_string(), SuccessorDetailLevel::Summary)?;
         let stored = succession.successor(new).and_then(|successor| successor.stored.as_ref());
         if let Some(warning) = stored.and_then(warn_if_too_few_signers) {
-            self.warn_with_remedy(warning);
+            self.warn(warning);
         }
 
         if let count @ 1.. = succession.successors.count.saturating_sub(1) {
@@ -325,11 +333,13 @@ fn remaining_participants(
     let is_dated_ahead = is_far_ahead(held_back.map_or(old.sealed.0, |seal| seal.time.0), now);
     let has_other_reason = is_dated_ahead || has_stopped || options.rename.is_some();
     if lost.is_empty() && !has_other_reason {
-        return Err(ClientError::invalid(format!(
-            "{} needs no renewal: no seal is overdue, or dated more than a day ahead.\n\
-             If keys are lost, name each lost participant with `--without NAME`",
-            page.name
-        )));
+        return Err(ClientError::invalid(
+            message!(
+                "{} needs no renewal: no seal is overdue, or dated more than a day ahead.",
+                display_domain(&page.name)
+            )
+            .step(step!("If keys are lost, name each lost participant with "["--without NAME"])),
+        ));
     }
     let mut left: Vec<(PublicKey, u32)> =
         old.roster.iter().map(|seat| (seat.key, seat.power)).collect();

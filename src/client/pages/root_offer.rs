@@ -6,7 +6,10 @@ use djdns_api::{
     control::calls,
     text::{display_domain, founding::suggest_following_root},
 };
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{Message, message},
+};
 use djdns_beacon::root_offer::RootOffer;
 use djdns_governance::known_seal::KnownSeal;
 use djdns_page::name::Name;
@@ -41,12 +44,14 @@ impl Client {
         if is_wanted || (self.may_ask(QuestionKind::Optional) && self.confirm(&question)?) {
             // The user came for the subpage, so joining it goes on.
             if let Err(error) = self.follow_root(page, known) {
-                self.report_omission(format!("the root page is not followed: {error}"));
+                self.report_omission(
+                    message!("the root page is not followed: ").because(error.message()),
+                );
             }
             return Ok(());
         }
 
-        self.show_note(format!("{facts}\n{}", suggest_following_root(page, known)));
+        self.show_note(Message::new(facts).step(suggest_following_root(page, known)));
         Ok(())
     }
 

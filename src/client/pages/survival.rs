@@ -4,7 +4,7 @@
 
 use djdns_api::text::founding::explain_too_many_founders;
 use djdns_base::util::{
-    advice::{Advice, advice},
+    message::{Message, message, step},
     plural::{format_count, format_percent},
     sort::CompactSort,
 };
@@ -93,7 +93,7 @@ impl Tolerance {
 }
 
 /// A warning for a page that one lost key locks, with remedies; `None` for other pages.
-pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option<Advice> {
+pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option<Message> {
     let total = total_power(powers);
     let needed = quorum(parameters.track2_bp, total);
     let mut locking: Vec<u32> =
@@ -106,27 +106,31 @@ pub(crate) fn check_lock_risk(powers: &[u32], parameters: &Parameters) -> Option
         1 => format!("if the key with power {greatest} is lost,"),
         some => format!("if one of the {some} most powerful keys is lost,"),
     };
-    let remedies = match powers.len() {
-        1 => "Keep a copy of the key, or add participants: four with equal power can lose one key".to_owned(),
-        2 if equal => "Add two participants with equal power, or add one and use `--param track1_bp=3335 --param \
-             track2_bp=6666`.\n\
-             With these parameters 2 of 3 decide, but one dishonest participant can fork the page"
-            .to_owned(),
-        3 if equal => "Add one participant with equal power, or use `--param track1_bp=3335 --param \
-             track2_bp=6666`.\n\
-             With these parameters 2 of 3 decide, but one dishonest participant can fork the page"
-            .to_owned(),
-        _ => format!(
-            "A page of four participants with equal power still works if one key is lost.\n\
-             With unequal power, no participant should have more than {} of the total",
-            format_percent(10_000 - u32::from(parameters.track2_bp))
-        ),
-    };
-    Some(advice!(
-        "{whose} the participants can never be changed again";
-        "Such a change needs {} of the power.\n{remedies}",
+    let warning = message!("{whose} the participants can never be changed again").cause(format!(
+        "Such a change needs {} of the power.",
         format_percent(parameters.track2_bp)
-    ))
+    ));
+    let lower_quorum =
+        |lead: &str| step!("{lead}" ["--param track1_bp=3335 --param track2_bp=6666"] ".");
+    let fork_risk =
+        "With these parameters 2 of 3 decide, but one dishonest participant can fork the page";
+    Some(match powers.len() {
+        1 => warning.step(
+            "Keep a copy of the key, or add participants: four with equal power can lose one key",
+        ),
+        2 if equal => warning
+            .step(lower_quorum("Add two participants with equal power, or add one and use "))
+            .cause(fork_risk),
+        3 if equal => warning
+            .step(lower_quorum("Add one participant with equal power, or use "))
+            .cause(fork_risk),
+        _ => warning
+            .cause("A page of four participants with equal power still works if one key is lost.")
+            .cause(format!(
+                "With unequal power, no participant should have more than {} of the total",
+                format_percent(10_000 - u32::from(parameters.track2_bp))
+            )),
+    })
 }
 
 /// The bytes of a presence with a name, a machine, and a lent vote and seat.
@@ -267,7 +271,7 @@ mod tests {
     #[test]
     fn a_tiny_page_gives_a_warning_with_remedies() {
         let check = |powers: &[u32], expect: &[&str]| {
-            let said = check_lock_risk(powers, &Parameters::default()).unwrap().to_string();
+            let said = check_lock_risk(powers, &Parameters::default()).unwrap().to_text();
             assert!(expect.iter().all(|words| said.contains(words)), "{said}");
         };
         check(&[1], &["70 %", "add participants"]);

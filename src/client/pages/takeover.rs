@@ -3,9 +3,12 @@
 use djdns_api::{
     control::calls,
     error::note::ActionNote,
-    text::{founding::warn_if_https_impossible, root_names},
+    text::{display_domain, founding::warn_if_https_impossible, root_names},
 };
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{Message, message},
+};
 use djdns_page::{
     name::Name,
     outside_use::{OutsideUse, is_reverse_zone},
@@ -36,32 +39,32 @@ impl Client {
             return Ok(());
         }
         match self.describe_takeover(name)? {
-            Some(facts) => {
-                self.require_takeover_consent(format!("{facts}\n{no_https}"), "--yes", is_given)
-            }
+            Some(facts) => self.require_takeover_consent(facts.then(no_https), "--yes", is_given),
             None => self
                 .require_consent(&Risk::new(no_https, "Found the page with this name?"), is_given),
         }
     }
 
     /// The names that a page would hide. `None` if there are none, or if they are hidden already.
-    fn describe_takeover(&mut self, name: &Name) -> Result<Option<String>> {
+    fn describe_takeover(&mut self, name: &Name) -> Result<Option<Message>> {
         let Some(usage) = OutsideUse::for_name(name) else { return Ok(None) };
         if self.has_anchor_at_or_above(name)? {
             return Ok(None);
         }
-        Ok(Some(format!(
-            "{name} {}\n\
-             On this machine the page would replace all {} at and below {name}\n\
-             Its members would decide where these names lead",
-            usage.describe_use(),
-            usage.describe_replaced_names()
-        )))
+        Ok(Some(
+            message!("{} {}", display_domain(name), usage.describe_use())
+                .cause(format!(
+                    "On this machine the page would replace all {} at and below {}",
+                    usage.describe_replaced_names(),
+                    display_domain(name)
+                ))
+                .cause("Its members would decide where these names lead"),
+        ))
     }
 
     fn require_takeover_consent(
         &self,
-        facts: String,
+        facts: Message,
         option: &'static str,
         is_given: bool,
     ) -> Result<()> {
@@ -84,7 +87,7 @@ impl Client {
             let agrees = self.confirm(&root_names::reverse_names_prompt(&offered))?;
             self.call(calls::tree::ListUnservedRootNames { root, agrees: Some(agrees) })?;
         } else {
-            self.warn_with_remedy(root_names::describe_offered_reverse_names(&offered));
+            self.warn(root_names::describe_offered_reverse_names(&offered));
         }
         Ok(())
     }
@@ -96,9 +99,10 @@ impl Client {
             .iter()
             .find(|(name, id)| name.is_root() && (page == "." || id.has_hex_prefix(page)));
         let Some((_, root)) = root else {
-            return Err(ClientError::refused(format!(
-                "`{page}` is not the trusted root page\nOnly that page can give reverse names. Its name is `.`"
-            )));
+            return Err(ClientError::refused(
+                message!("`{page}` is not the trusted root page")
+                    .cause("Only that page can give reverse names. Its name is `.`"),
+            ));
         };
         self.call(calls::tree::ListUnservedRootNames { root: *root, agrees: Some(agrees) })
             .map(drop)

@@ -9,7 +9,10 @@ use djdns_api::{
 };
 use djdns_base::{
     limits::{PAGES_MEMORY_MAX, TOO_LARGE_MESSAGE},
-    util::text_file,
+    util::{
+        message::{Message, message, step},
+        text_file,
+    },
 };
 use djdns_page::{
     entry::Rdata,
@@ -97,8 +100,8 @@ fn parse_encoded(
 }
 
 /// Says why a file was refused. Syntax errors would mislead the owner of a file in another format.
-fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> String {
-    let mut message = format!("{}, {first}", file.display());
+fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError) -> Message {
+    let mut message = message!("{}, {first}", file.display());
     let Ok(decoded) = text_file::decode(text) else { return message };
     let content = String::from_utf8_lossy(&decoded);
 
@@ -107,10 +110,10 @@ fn explain_parse_failure(file: &Path, text: &[u8], name: &Name, first: ZoneError
     }
     match FormatGuess::guess(&content) {
         FormatGuess::Foreign => name_lists::describe_unknown_format(file),
-        FormatGuess::Unclear => format!("{message}\n{}", name_lists::SUPPORTED_FORMATS_HINT),
+        FormatGuess::Unclear => message.cause(name_lists::SUPPORTED_FORMATS_HINT),
         FormatGuess::Zone => {
             for error in find_further_errors(text, name, first) {
-                message += &format!("\n{}, {error}", file.display());
+                message = message.cause(format!("{}, {error}", file.display()));
             }
             message
         }
@@ -122,11 +125,10 @@ fn check_size(file: &Path, text: &[u8], memory_max: u64) -> Result<()> {
     let lines = text.iter().filter(|byte| **byte == b'\n').count();
     MemoryBudget::for_single_page(memory_max).check(estimate_for_leaves(lines, text.len())).map_err(
         |refusal| {
-            ClientError::refused(format!(
-                "{} is {TOO_LARGE_MESSAGE}\n{}",
-                file.display(),
-                refusal.memory_limit()
-            ))
+            ClientError::refused(
+                message!("{} is {TOO_LARGE_MESSAGE}", file.display())
+                    .then(refusal.memory_limit().message()),
+            )
         },
     )
 }
@@ -182,11 +184,15 @@ fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries:
         client.warn(format!("and {} similar warnings", contents.more_warnings));
     }
     if contents.left_out > 0 {
-        client.report_omission(format!(
-            "left out {} of the zone file that the page cannot hold\n\
-             The warnings of a run without --quiet have their numbers. Correct or remove these lines",
-            djdns_base::util::plural::format_count(contents.left_out, "line")
-        ));
+        client.report_omission(
+            message!(
+                "left out {} of the zone file that the page cannot hold",
+                djdns_base::util::plural::format_count(contents.left_out, "line")
+            )
+            .step(step!("The warnings of a run without " {"--quiet"} " have their numbers"))
+            .step("Correct or remove these lines")
+            .joined(". "),
+        );
     }
     if entries == 0 {
         client.warn("the file has no records for the page");
@@ -194,9 +200,10 @@ fn report_warnings_with_count(client: &Client, contents: &ZoneContents, entries:
     let counts = contents.left_aside.iter().map(|(rtype, count)| format!("{count} {rtype}"));
     let counts = counts.collect::<Vec<_>>().join(", ");
     if !counts.is_empty() {
-        client.show_note(format!(
-            "ignored records: {counts}\nA page generates these records itself, or uses its own signatures instead"
-        ));
+        client
+            .show_note(message!("ignored records: {counts}").cause(
+                "A page generates these records itself, or uses its own signatures instead",
+            ));
     }
 }
 
@@ -205,12 +212,20 @@ pub const FILE_SIZE_LIMIT: InputLimit<'static> = match PAGES_MEMORY_MAX {
     None => InputLimit {
         bytes: PAGE_FILE_BYTES_MAX,
         of: "a zone file or a bundle",
-        remedy: "Split a zone into subpages. For a bundle, export without the history: `--format snapshot`",
+        remedy: || {
+            step!(
+                "Split a zone into subpages. For a bundle, export without the history: "["--format snapshot"]
+            )
+        },
     },
     Some(max) => InputLimit {
         bytes: max / MEMORY_PER_LOG_BYTE,
         of: "a zone file or a bundle on a 32-bit machine",
-        remedy: "Use a 64-bit system. For a bundle, export without the history: `--format snapshot`",
+        remedy: || {
+            step!(
+                "Use a 64-bit system. For a bundle, export without the history: "["--format snapshot"]
+            )
+        },
     },
 };
 

@@ -11,7 +11,10 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use djdns_base::{limits::MIB, util::text_file};
+use djdns_base::{
+    limits::MIB,
+    util::{message::step, text_file},
+};
 use djdns_page::zonefile::{self, Include};
 
 use super::zone::ZoneFile;
@@ -97,7 +100,7 @@ impl IncludeReader {
             let limit = InputLimit {
                 bytes: BYTES_MAX,
                 of: "all included files",
-                remedy: "Split the zone into subpages",
+                remedy: || step!("Split the zone into subpages"),
             };
             let bytes = input::read_file(real, limit)?;
             (self.files, self.bytes) = (self.files + 1, self.bytes + bytes.len() as u64);

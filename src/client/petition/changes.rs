@@ -10,10 +10,11 @@ use std::{
 use djdns_api::{
     error::{link::LinkError, owner::OwnerError},
     petition::RequestDraft,
+    text::display_domain,
 };
 use djdns_base::{
     key::{PublicKey, SecretKey},
-    util::sort::CompactSort,
+    util::{message::message, sort::CompactSort},
 };
 use djdns_governance::{
     owners::{OwnerRecord, owned_name_for_record, owner_record_name},
@@ -165,9 +166,9 @@ fn parse_change(
             zone::report_warnings(client, &contents);
             if contents.entries.is_empty() {
                 let file = file.display();
-                return Err(ClientError::refused(format!(
-                    "{file} has no records of {page}\nNothing was requested"
-                )));
+                return Err(ClientError::refused(
+                    message!("{file} has no records of {}", display_domain(page); "Nothing was requested"),
+                ));
             }
             let entries = contents.entries.into_iter();
             return Ok(entries
@@ -226,9 +227,9 @@ fn change_pending_link(
     link: Option<&PageLink>,
 ) -> Result<()> {
     if entry::linked_page(sets).is_none() {
-        return Err(ClientError::not_found(format!(
-            "no subpage is linked at `{name}`. Use `link`"
-        )));
+        return Err(ClientError::not_found(
+            message!("no subpage is linked at `{name}`").step("Use `link`").joined(". "),
+        ));
     }
 
     sets.clone_from(served);

@@ -1,7 +1,7 @@
 //! Withdraws a request: its author signs a refusal of each part (G13).
 
 use djdns_api::{control::calls, petition::PetitionOrigin};
-use djdns_base::key::SecretKey;
+use djdns_base::{key::SecretKey, util::message::message};
 use djdns_governance::{
     petition::{Refusal, RefusalBody},
     reason::Reason,
@@ -42,11 +42,10 @@ impl Client {
         if is_author {
             return Ok(());
         }
-        Err(ClientError::refused(format!(
-            "only its author can withdraw the request {}\nIt was made by {}",
-            request.id.short(),
-            request.author
-        )))
+        Err(ClientError::refused(
+            message!("only its author can withdraw the request {}", request.id.short())
+                .cause(format!("It was made by {}", request.author)),
+        ))
     }
 
     /// Withdraws a request with an unlocked key. `reason` says whether a later change replaces it.
@@ -82,13 +81,12 @@ fn check_withdrawable(request: &Petition) -> Result<()> {
         return Ok(());
     }
 
-    let cause = match request.state {
-        _ if request.refused_by.is_some() => "a participant has refused it",
-        PetitionState::Expired => "it has expired",
-        _ => "the vote on it has ended\nTo undo a granted change, send another request",
-    };
-    Err(ClientError::refused(format!(
-        "the request {} cannot be withdrawn: {cause}",
-        request.id.short()
-    )))
+    let refusal = message!("the request {} cannot be withdrawn: ", request.id.short());
+    Err(ClientError::refused(match request.state {
+        _ if request.refused_by.is_some() => refusal.and("a participant has refused it"),
+        PetitionState::Expired => refusal.and("it has expired"),
+        _ => refusal
+            .and("the vote on it has ended")
+            .step("To undo a granted change, send another request"),
+    }))
 }

@@ -1,7 +1,7 @@
 //! Changes the name by which the other members see the user (G6).
 
 use djdns_api::text::display_domain;
-use djdns_base::key::PublicKey;
+use djdns_base::{key::PublicKey, util::message::message};
 use djdns_governance::petition::is_namesake;
 
 use super::{parse_person_name, update_sealing_node};
@@ -30,9 +30,11 @@ impl Client {
                 .any(|member| member.name.as_deref().is_some_and(|taken| is_namesake(taken, &name)))
             {
                 let club = display_domain(&info.summary.name);
-                return Err(ClientError::refused(format!(
-                    "another member of {club} has this name. Choose another name"
-                )));
+                return Err(ClientError::refused(
+                    message!("another member of {club} has this name")
+                        .step("Choose another name")
+                        .joined(". "),
+                ));
             }
         }
 

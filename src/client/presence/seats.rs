@@ -12,11 +12,11 @@ use djdns_api::{
         DepartureForecast, DepartureKind, NodeActivity, NodePower, SeatLoanPreview, SeatOverview,
         SeatProblem,
     },
-    text::{capitalize, seats as text},
+    text::seats as text,
 };
 use djdns_base::{
     key::PublicKey,
-    util::{advice::Advice, people::DisplayNames},
+    util::{message::Message, people::DisplayNames},
 };
 use djdns_governance::{limits::PRESENCE_BEACONS_MAX, presence::Presence};
 use djdns_page::name::Name;
@@ -60,15 +60,12 @@ pub enum SeatControl {
 }
 
 impl SeatControl {
-    /// Makes an advice that names `--seat` name this control.
-    pub(super) fn adapt(self, advice: Advice) -> Advice {
-        let by_checkbox =
-            "To lend your seat with the vote, lend again and check “Lend my seat too”.";
+    /// Gives a note whose step names `--seat` the step of this control.
+    pub(super) fn adapt(self, note: Message) -> Message {
         match self {
-            SeatControl::Flag => advice,
-            SeatControl::Checkbox => {
-                Advice::new(capitalize(&advice.fact) + ".", by_checkbox.to_owned())
-            }
+            SeatControl::Flag => note,
+            SeatControl::Checkbox => Message::new(note.fact)
+                .step("To lend your seat with the vote, lend again and check “Lend my seat too”"),
         }
     }
 }
@@ -203,7 +200,7 @@ impl Client {
         &mut self,
         page: &str,
         member: Option<PublicKey>,
-    ) -> Option<String> {
+    ) -> Option<Message> {
         let loss = if member.is_some() { DepartureKind::Keys } else { DepartureKind::Machine };
         let departure = self
             .call(calls::seats::PreviewDeparture {
@@ -213,14 +210,11 @@ impl Client {
                 loss,
             })
             .ok()??;
-        Some(
-            djdns_api::text::seats::describe_departure(&departure, KeyNames::load(self).people())
-                .to_string(),
-        )
+        Some(djdns_api::text::seats::describe_departure(&departure, KeyNames::load(self).people()))
     }
 
     /// Gets consent to a departure after which the page may lack votes or seats. `preview` says what would remain.
-    pub fn confirm_departure(&self, preview: Option<String>, is_given: bool) -> Result<()> {
+    pub fn confirm_departure(&self, preview: Option<Message>, is_given: bool) -> Result<()> {
         let Some(preview) = preview else { return Ok(()) };
         if is_given {
             self.show_note_of_kind(NoteKind::Result, &preview);
@@ -229,7 +223,7 @@ impl Client {
     }
 
     /// The previews of a new key in all clubs: for the named key, or else for all keys of the user.
-    pub fn preview_new_key(&mut self, name: Option<&str>) -> Option<String> {
+    pub fn preview_new_key(&mut self, name: Option<&str>) -> Option<Message> {
         let keys = match name {
             Some(_) => vec![signing::signer_public_key(self, name).ok()?],
             None => self.keys().ok()?.iter().map(|identity| identity.key).collect(),
@@ -241,7 +235,7 @@ impl Client {
                 previews.extend(self.preview_key_or_machine_loss(&page, Some(*key)));
             }
         }
-        (!previews.is_empty()).then(|| previews.join("\n"))
+        previews.into_iter().reduce(Message::then)
     }
 
     /// [`Client::forecast_departure`] before a removal. Errors are left to the removal, which meets them too.
@@ -287,7 +281,7 @@ impl Client {
 
         let seats = overview.lenders.iter().filter(|(_, signer)| *signer == node.raw()).count();
         if seats > 0 {
-            self.warn_with_remedy(text::warn_of_orphaned_seats(seats, &overview.page, is_lost));
+            self.warn(text::warn_of_orphaned_seats(seats, &overview.page, is_lost));
         }
     }
 
@@ -310,7 +304,7 @@ impl Client {
 
         if preview.needs_consent {
             let facts = text::describe_loan_preview(&preview, known.people())
-                .then("Another delegate may sign for less");
+                .step("Another delegate may sign for less");
             let risk = Risk::new(facts, "Lend your seat all the same?");
             self.require_consent(&risk.with_option("--allow-concentration"), has_consent)?;
         }

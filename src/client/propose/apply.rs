@@ -10,10 +10,13 @@ use std::path::Path;
 
 use djdns_api::{
     error::plan::{PlanError, PlanNote},
-    text::change::undone_work,
+    text::{change::undone_work, display_domain},
     timeline::ProposedEntry,
 };
-use djdns_base::util::plural::{singular_or_plural, to_strings};
+use djdns_base::util::{
+    message::{message, step},
+    plural::{singular_or_plural, to_strings},
+};
 use djdns_page::{delta::find_record_set, entry::RecordSets, name::Owner, zonefile};
 
 use super::{
@@ -128,10 +131,11 @@ impl FileImport<'_> {
         zone::report_warnings(client, &contents);
 
         if contents.entries.is_empty() {
-            return Err(ClientError::refused(format!(
-                "{} has no records of {page}\nNothing was proposed. To empty the page, delete its names",
-                self.file.display()
-            )));
+            return Err(ClientError::refused(
+                message!("{} has no records of {}", self.file.display(), display_domain(page); "Nothing was proposed")
+                    .step("To empty the page, delete its names")
+                    .joined(". "),
+            ));
         }
         if hosts.is_some() {
             let mut difference = diff_hosts_additions(client, plan, contents.entries)?;
@@ -155,8 +159,12 @@ impl FileImport<'_> {
         if !difference.spared.is_empty() {
             let names =
                 format_first_names(to_strings(&difference.spared).iter().map(String::as_str));
-            let remedy = if plan.needs_request() { "" } else { "\nTo delete them, add --prune" };
-            client.show_note(format!("sites, services, music and granted names stay, although the file lacks them: {names}{remedy}"));
+            let remedy = (!plan.needs_request()).then(|| step!("To delete them, add " {"--prune"}));
+            client.show_note(
+                message!(
+                    "sites, services, music and granted names stay, although the file lacks them: {names}"
+                ).step(remedy),
+            );
         }
         confirm_undone_work(client, plan, &difference, may_undo)?;
         Ok(difference)
@@ -257,11 +265,13 @@ fn diff_hosts_additions(
     }
 
     if !conflicts.is_empty() {
-        client.report_omission(format!(
-            "these names are left out, because an alias or a link allows no other records: {}\n\
-             Delete these names first, or remove them from the file",
-            format_first_names(conflicts.iter().map(String::as_str))
-        ));
+        client.report_omission(
+            message!(
+                "these names are left out, because an alias or a link allows no other records: {}",
+                format_first_names(conflicts.iter().map(String::as_str))
+            )
+            .step("Delete these names first, or remove them from the file"),
+        );
     }
     if !widened.is_empty() {
         client.warn(format!(
@@ -314,7 +324,7 @@ fn describe_deletions(plan: &EditPlan, difference: &ZoneFileDiff) -> Option<Risk
         "{} of the {} names of {} {} missing from the file: {}",
         gone.len(),
         difference.names,
-        plan.page.name,
+        display_domain(&plan.page.name),
         singular_or_plural(gone.len(), "is", "are"),
         format_first_names(gone.iter().map(String::as_str)),
     );

@@ -4,7 +4,7 @@
 //! anyway, and the command lists the changes that have to be repeated after the next seal.
 
 use djdns_api::{control::calls, draft::Draft, plan::NextSealEffects};
-use djdns_base::key::SecretKey;
+use djdns_base::{key::SecretKey, util::message::message};
 use djdns_daemon::limits::BASE_SEAL_TIMEOUT;
 use djdns_governance::{
     limits::BASE_SEAL_AGE_MAX,
@@ -48,7 +48,9 @@ pub(super) fn seal_to_free_slots(
         client.call(calls::plan::AssessNextSeal { page: draft.page, author: key.public() })?;
     if next.frees_slots && !trigger_seal(client, key, draft, &next)? {
         client.show_hint(
-            "the next seal frees the slots of your withdrawn changes. Propose the rest then",
+            message!("the next seal frees the slots of your withdrawn changes")
+                .step("Propose the rest then")
+                .joined(". "),
         );
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! The result of changing many names together (G5b).
 
-use djdns_api::{change::DiffLine, side_effect::SideEffect};
+use djdns_api::{change::DiffLine, error::action::SlotIncreaseProposal, side_effect::SideEffect};
 use djdns_base::{id::Id, util::plural::to_strings};
 use djdns_page::name::Name;
 
@@ -29,7 +29,7 @@ pub struct ProposedBatch {
     pub kept_links: Vec<String>,
     /// The command that gives a slot to each change, if some have none.
     #[doc(hidden)]
-    pub raise: Option<String>,
+    pub raise: Option<SlotIncreaseProposal>,
     #[doc(hidden)]
     pub has_voted: bool,
     /// The changes that belong together, such as the entries of a long album, counted once: all, and the left out.

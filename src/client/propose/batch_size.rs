@@ -3,7 +3,7 @@
 //! The size of a batch is also limited because each seal counts the votes on the rest of the batch again.
 
 use djdns_api::{control::calls, problem::InternalProblem, text::member_batch};
-use djdns_base::{key::PublicKey, util::advice::Advice};
+use djdns_base::{key::PublicKey, util::message::Message};
 use djdns_governance::{limits::ROSTER_BATCH_MAX, operation::RosterChange};
 
 use super::members::{roster_fingerprint, slots_for_batch};
@@ -18,7 +18,7 @@ pub struct BatchSize {
     /// The people who take a slot each.
     pub new: usize,
     /// Says how many people have to wait, if any.
-    pub waiting: Option<Advice>,
+    pub waiting: Option<Message>,
     /// The seconds from one change to the next.
     pub seal_interval: u32,
 }
@@ -97,7 +97,7 @@ impl Client {
             if let Some(InternalProblem::AwaitingNews { page: name }) = problem.as_internal()
                 && self.page_summary(page)?.name == *name
             {
-                self.warn(problem);
+                self.warn_of_problem(problem);
             }
         }
         Ok(())

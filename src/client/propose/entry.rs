@@ -1,7 +1,7 @@
 //! Edits of one entry's record sets, for `set`, `add`, `delete` and `link`.
 
 use djdns_api::error::{action::ActionError, link::LinkError};
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::message};
 use djdns_beacon::{Code, join_link_strings, texts_of_record, web_address::WebAddress};
 use djdns_governance::known_seal::KnownSeal;
 pub(crate) use djdns_governance::owners::plan::linked_page;
@@ -72,7 +72,9 @@ pub fn parse_owner_with_hint(client: &Client, page: &Name, text: &str) -> Result
 pub(crate) fn parse_owner(page: &Name, text: &str) -> Result<(Owner, bool)> {
     if text.is_empty() {
         // Probably an unset shell variable.
-        return Err(ClientError::invalid("the name is empty. Write `@` for the page itself"));
+        return Err(ClientError::invalid(
+            message!("the name is empty").step("Write `@` for the page itself").joined(". "),
+        ));
     }
     let refused = |refusal| ClientError::invalid(format!("the name `{text}`: {refusal}"));
     let ascii = to_ascii(text).map_err(refused)?;
@@ -197,10 +199,12 @@ pub(crate) fn link_subpage(sets: &mut EntryRecordSets, link: &PageLink) -> Resul
     let in_the_way = sets.iter().filter(|set| set.rtype != RecordType::BEACON);
     let in_the_way: Vec<String> = in_the_way.map(|set| set.rtype.to_string()).collect();
     if !in_the_way.is_empty() {
-        return Err(ClientError::refused(format!(
-            "this name has other records: {}\nA link would take them away. Add them to the subpage first, or delete them",
-            in_the_way.join(", ")
-        )));
+        return Err(ClientError::refused(
+            message!("this name has other records: {}", in_the_way.join(", "))
+                .cause("A link would take them away")
+                .step("Add them to the subpage first, or delete them")
+                .joined(". "),
+        ));
     }
     replace_page_record(sets, link)
 }
@@ -213,10 +217,10 @@ pub(crate) fn replace_page_record(sets: &mut EntryRecordSets, link: &PageLink) -
 
 /// The refusal to change a linked name by a Track 1 operation (G3).
 fn name_is_linked_error(present: &Id) -> ClientError {
-    ClientError::refused(format!(
-        "the subpage {present} is linked here\nLink another subpage with `relink`, or remove the link with \
-         `unlink`; both need more votes"
-    ))
+    ClientError::refused(
+        message!("the subpage {} is linked here", present.short())
+            .step("Link another subpage with `relink`, or remove the link with `unlink`; both need more votes"),
+    )
 }
 
 /// The record set of this type; an empty one is added if there is none.

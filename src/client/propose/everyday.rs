@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, net::IpAddr};
 
 use djdns_api::{plan::PageToChange, text::change::diff::format_rdata};
+use djdns_base::util::message::message;
 use djdns_page::{
     entry::{Rdata, RecordSet},
     name::{Name, Owner},
@@ -168,7 +169,9 @@ pub(crate) fn parse_values(
         .filter(|value| !value.is_empty())
         .collect();
     if values.is_empty() {
-        return Err(ClientError::invalid("the value is empty. Give an address or a name"));
+        return Err(ClientError::invalid(
+            message!("the value is empty").step("Give an address or a name").joined(". "),
+        ));
     }
 
     let mut records = Vec::new();
@@ -185,9 +188,10 @@ pub(crate) fn parse_values(
                 choose_type_for_name(value, is_reverse)?
             }
             Err(_) => {
-                return Err(ClientError::invalid(format!(
-                    "`{value}` is not an IP address\nGive addresses without a port, or one name, or a type with its data, such as TXT \"some text\""
-                )));
+                return Err(ClientError::invalid(
+                    message!("`{value}` is not an IP address")
+                        .step("Give addresses without a port, or one name, or a type with its data, such as TXT \"some text\""),
+                ));
             }
         };
         records.push(record(rtype, &[(*value).to_owned()])?);

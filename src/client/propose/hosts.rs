@@ -10,8 +10,12 @@ mod unbound;
 
 use std::{collections::BTreeSet, path::Path};
 
-use djdns_api::text::name_lists as text;
-use djdns_base::util::{plural::format_count, text_file};
+use djdns_api::text::{display_domain, name_lists as text};
+use djdns_base::util::{
+    message::{Message, step},
+    plural::format_count,
+    text_file,
+};
 use djdns_page::{name::Name, zonefile};
 
 use self::{
@@ -64,7 +68,7 @@ pub(crate) fn convert_to_zone_file(
     let names = answers.names();
 
     let mut endings = SuffixMapping { page, chosen: None };
-    let mut remedy = "\nRemove them from the file, or give them names in the page".to_owned();
+    let mut remedy = step!("Remove them from the file, or give them names in the page");
     let mut is_declined = false;
     if let SuffixPolicy::Replace(chosen) = ending {
         endings.chosen = Some(chosen.clone());
@@ -72,7 +76,7 @@ pub(crate) fn convert_to_zone_file(
         && let Some(common) = find_common_suffix(&names, page)
     {
         if matches!(ending, SuffixPolicy::Report) || !client.may_ask(QuestionKind::Dialogue) {
-            remedy = format!("\n{}", text::suggest_suffix_option(&common.ending, page, file));
+            remedy = text::suggest_suffix_option(&common.ending, page, file);
         } else if client.confirm(&format_suffix_prompt(&common))? {
             endings.chosen = Some(common.ending);
         } else {
@@ -85,12 +89,17 @@ pub(crate) fn convert_to_zone_file(
         let records = outside.iter().flat_map(|name| &answers.records[*name]);
         let hosts: Vec<String> = outside.iter().map(|name| name.to_host()).collect();
         let fact = format!(
-            "left out {} outside of {page}: {} ({})",
+            "left out {} outside of {}: {} ({})",
             format_count(hosts.len(), "name"),
+            display_domain(page),
             format_first_names(hosts.iter().map(String::as_str)),
             format_lines(&records.map(|record| record.line).collect())
         );
-        if is_declined { client.show_note(fact) } else { client.report_omission(fact + &remedy) }
+        if is_declined {
+            client.show_note(fact);
+        } else {
+            client.report_omission(Message::new(fact).step(remedy));
+        }
     }
 
     let mut placement = Placement::new(answers, &endings);
@@ -151,9 +160,10 @@ fn parse_name_list(file: &Path, bytes: &[u8], page: &Name) -> Result<Option<List
         NameListFormat::Hosts | NameListFormat::Pihole => return Ok(Some(answers)),
     };
     if answers.records.is_empty() && answers.unshareable.is_empty() {
-        let mut message = text::describe_no_names_found(file, format.description(), options);
-        message.extend(answers.omissions.describe().map(|omission| format!("\n{omission}")));
-        return Err(ClientError::refused(message));
+        let message = text::describe_no_names_found(file, format.description(), options);
+        return Err(ClientError::refused(
+            answers.omissions.describe().fold(message, Message::then),
+        ));
     }
     Ok(Some(answers))
 }

@@ -16,7 +16,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::sort::CompactSort,
+    util::{message::message, sort::CompactSort},
 };
 use djdns_governance::{
     ballot::Choice,
@@ -84,9 +84,10 @@ impl Client {
         ranked.sort_compact_by_key(|(rank, _)| *rank);
 
         if members.len() >= info.roster.len() {
-            return Err(ClientError::refused(format!(
-                "this would remove every member of {name}\nLeave out at least one member"
-            )));
+            return Err(ClientError::refused(
+                message!("this would remove every member of {name}")
+                    .step("Leave out at least one member"),
+            ));
         }
 
         let changes = ranked.iter().map(|(_, member)| RosterChange::Remove(member.raw()).into());
@@ -233,13 +234,17 @@ impl Proposer {
             changes.len(),
         )?;
         if draft.slots.len() < changes.len() {
-            return Err(ClientError::refused(format!(
-                "you can open only {} more proposals, and each of the {} people takes one\n\
-                 Name fewer people, or wait until your other proposals are final. You can then propose more slots: {}",
-                draft.slots.len(),
-                changes.len(),
-                slots_for_batch(&self.page, &draft, changes.len())
-            )));
+            let more = slots_for_batch(&self.page, &draft, changes.len());
+            return Err(ClientError::refused(
+                message!(
+                    "you can open only {} more proposals, and each of the {} people takes one",
+                    draft.slots.len(),
+                    changes.len()
+                )
+                .step("Name fewer people, or wait until your other proposals are final")
+                .step(more.step("You can then propose more slots: "))
+                .joined(". "),
+            ));
         }
 
         let mut parent = client.call(calls::people::ChooseRosterParent {
@@ -298,9 +303,11 @@ fn check_batch_size(people: usize) -> Result<()> {
     match people {
         0 => Err(ClientError::invalid("no person is named")),
         1..=ROSTER_BATCH_MAX => Ok(()),
-        _ => Err(ClientError::invalid(format!(
-            "{people} people are named, but one vote covers at most {ROSTER_BATCH_MAX}\n\
-             Propose the first {ROSTER_BATCH_MAX} now, and the rest when that is final"
-        ))),
+        _ => Err(ClientError::invalid(
+            message!("{people} people are named, but one vote covers at most {ROSTER_BATCH_MAX}")
+                .step(format!(
+                    "Propose the first {ROSTER_BATCH_MAX} now, and the rest when that is final"
+                )),
+        )),
     }
 }

@@ -24,7 +24,11 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::{plural::format_count, sort::CompactSort},
+    util::{
+        message::{message, step},
+        plural::format_count,
+        sort::CompactSort,
+    },
 };
 use djdns_governance::{
     petition::request::{PARTS_MAX, RequestedEntry},
@@ -144,7 +148,8 @@ impl EditPlan {
         let page = client.call(calls::plan::LocatePage { page: page.to_owned(), key: None })?;
         if page.is_claimed && options.no_vote {
             return Err(ClientError::refused(
-                "nothing was changed, because a claimed name has no votes to wait for\nLeave out --no-vote to change it at once",
+                message!("nothing was changed, because a claimed name has no votes to wait for")
+                    .step(step!("Leave out " {"--no-vote"} " to change it at once")),
             ));
         }
         EditPlan::choose_submission_method(client, page, options)

@@ -5,7 +5,7 @@ use djdns_api::{
     draft::{Draft, PageSelector},
     report::effect::fingerprint,
 };
-use djdns_base::{id::Id, key::SecretKey};
+use djdns_base::{id::Id, key::SecretKey, util::message::message};
 use djdns_governance::{
     ballot::Choice,
     operation::{Change, RosterChange, Track},
@@ -92,7 +92,10 @@ impl Proposer {
             && proposal.author == self.key.public()
             && let Err(error) = self.delete_owner_record(client, &owner)
         {
-            client.warn(format!("the record of the former owner of `{owner}` stays: {error}"));
+            client.warn(
+                message!("the record of the former owner of `{owner}` stays: ")
+                    .because(error.message()),
+            );
         }
         Ok(proposal)
     }

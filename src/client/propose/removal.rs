@@ -4,7 +4,7 @@ use djdns_api::{
     control::calls,
     excerpt::{ExcerptQuery, ExcerptSubject},
 };
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{message::message, sort::CompactSort};
 use djdns_page::name::Owner;
 
 use super::{
@@ -49,7 +49,9 @@ impl Client {
     ) -> Result<ProposedBatch> {
         if name.is_apex() {
             return Err(ClientError::invalid(
-                "this would delete every name of the page. Give one of its names instead",
+                message!("this would delete every name of the page")
+                    .step("Give one of its names instead")
+                    .joined(". "),
             ));
         }
 

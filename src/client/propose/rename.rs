@@ -7,7 +7,7 @@ use djdns_api::{
     error::plan::{PlanError, PlanNote},
     text::display_domain,
 };
-use djdns_base::util::{plural::to_strings, sort::CompactSort};
+use djdns_base::util::{message::message, plural::to_strings, sort::CompactSort};
 use djdns_governance::owners::owned_name_for_record;
 use djdns_page::{
     entry::RecordSet,
@@ -171,10 +171,10 @@ impl RenamePlan<'_> {
                 continue;
             }
             if set.rtype.is_private() {
-                return Err(ClientError::refused(format!(
-                    "`{from}` has a {} record, which belongs to this name\nSet it up again under the new name, or make the new name an alias",
-                    set.rtype
-                )));
+                return Err(ClientError::refused(
+                    message!("`{from}` has a {} record, which belongs to this name", set.rtype)
+                        .step("Set it up again under the new name, or make the new name an alias"),
+                ));
             }
             typed::check_record_can_answer(client, self.plan, to, set.rtype, &set.rdata[0])?;
         }
@@ -329,10 +329,9 @@ impl RecordMove {
     fn to_edits(&self) -> [NameEdit<'_>; 2] {
         let take = NameEdit::new(self.to.clone(), |sets| {
             if !sets.is_empty() {
-                return Err(ClientError::refused(format!(
-                    "`{}` exists already. Delete it first",
-                    self.to
-                )));
+                return Err(ClientError::refused(
+                    message!("`{}` exists already", self.to).step("Delete it first").joined(". "),
+                ));
             }
             sets.clone_from(&self.sets);
             Ok(())

@@ -130,10 +130,10 @@ impl RevertPlan {
         let known = KeyNames::load(client);
         let others = effect.obstacles(known.people());
         if let ([only], []) = (&others[..], &effect.entries[..]) {
-            return Err(ClientError::refused(sanitize(only)));
+            return Err(ClientError::refused(only));
         }
 
-        others.iter().for_each(|other| client.show_note(sanitize(other)));
+        others.iter().for_each(|other| client.show_note(other));
         reversal.kept.iter().for_each(|kept| client.show_note(kept.describe(&known)));
         if reversal.entries.is_empty() {
             return Err(nothing_to_revert_error(

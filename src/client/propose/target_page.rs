@@ -9,6 +9,7 @@ use djdns_api::{
     plan::PageToChange,
     text::{display_domain, record_kinds::explain_name_outside_pages},
 };
+use djdns_base::util::message::message;
 use djdns_page::{
     name::{Name, Owner},
     record::RecordType,
@@ -102,13 +103,17 @@ impl Client {
             _ => return Ok(()),
         };
 
-        Err(ClientError::refused(format!(
-            "{} is the zone of {}, and not of {}\n\
-             Nothing was changed. Name that page instead, or correct the file's SOA record and $ORIGIN",
-            file.display(),
-            display_domain(&other),
-            display_domain(page)
-        )))
+        Err(ClientError::refused(
+            message!(
+                "{} is the zone of {}, and not of {}",
+                file.display(),
+                display_domain(&other),
+                display_domain(page)
+            )
+            .cause("Nothing was changed")
+            .step("Name that page instead, or correct the file's SOA record and $ORIGIN")
+            .joined(". "),
+        ))
     }
 
     /// The page that has exactly this name.

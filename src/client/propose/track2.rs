@@ -1,7 +1,11 @@
 //! Builds Track 2 operations: participants, parameters, and links of subpages (G4).
 
 use djdns_api::{draft::Draft, error::action::ActionError};
-use djdns_base::{id::Id, key::Signature, util::pasted};
+use djdns_base::{
+    id::Id,
+    key::Signature,
+    util::{message::message, pasted},
+};
 use djdns_governance::operation::{Change, RosterChange, SetLink, SetRoster, read_acceptance};
 use djdns_page::name::Owner;
 
@@ -43,9 +47,9 @@ pub(crate) fn build_parameter_change(draft: &Draft, values: &[(String, String)])
 pub(crate) fn build_relink_change(draft: &Draft, owner: Owner, page: Vec<Id>) -> Result<Change> {
     let (parent, sets) = draft.entries.first().ok_or(ClientError::UnexpectedResponse)?;
     let Some(present) = entry::linked_page(sets) else {
-        return Err(ClientError::not_found(format!(
-            "no subpage is linked at `{owner}`. Use `link`"
-        )));
+        return Err(ClientError::not_found(
+            message!("no subpage is linked at `{owner}`").step("Use `link`").joined(". "),
+        ));
     };
     if page == [present] {
         return Err(ClientError::refused(format!("this subpage is already linked at `{owner}`")));

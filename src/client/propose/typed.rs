@@ -19,7 +19,7 @@ use std::net::IpAddr;
 
 use djdns_api::links::NewLink;
 use djdns_base::util::{
-    advice::advice,
+    message::message,
     text_file::{LookAlike, look_alike},
 };
 use djdns_page::{
@@ -86,7 +86,7 @@ pub fn noted_text(client: &Client, rtype: RecordType, words: &[String]) -> Resul
     let data = text.data().map_err(invalid)?;
 
     if let Some(warning) = text.warning() {
-        client.warn_with_remedy(warning);
+        client.warn(warning);
     }
     if let Some(hint) = text.hint() {
         client.show_hint(hint);
@@ -101,10 +101,10 @@ pub fn warn_of_lost_backslash(client: &Client, rtype: RecordType, words: &[Strin
         single.split('\\').skip(1).any(|after| after.starts_with(char::is_alphabetic))
     };
     if let Some(word) = words.iter().find(is_lost) {
-        client.warn_with_remedy(advice!(
-            "{rtype} data loses a backslash before a letter, as in `{word}`";
-            "To keep a backslash, write it twice"
-        ));
+        client.warn(
+            message!("{rtype} data loses a backslash before a letter, as in `{word}`")
+                .step("To keep a backslash, write it twice"),
+        );
     }
 }
 

@@ -4,16 +4,17 @@
 //! at the moment prevents no other change.
 
 use std::{
-    fmt::Display,
     fs,
     net::SocketAddr,
-    path::{self, Path, PathBuf},
+    path,
+    path::{Path, PathBuf},
 };
 
 use djdns_api::text::{
     settings_file as text,
     settings_file::{AbandonedDataDir, DirState},
 };
+use djdns_base::util::message::ToMessage;
 use djdns_config::{Config, ConfigError, limits::CONFIG_BYTES_MAX};
 use djdns_daemon::certificate;
 use djdns_os::{clock, path_error, permissions, port_owner, systemd};
@@ -121,8 +122,8 @@ impl SettingsDraft<'_> {
         self.changes.iter().any(|(name, value)| value.is_some() && name.matches_row(setting))
     }
 
-    fn to_refusal_error(&self, cause: impl Display) -> ClientError {
-        ClientError::invalid(text::describe_refused_change(self.path, &cause.to_string()))
+    fn to_refusal_error(&self, cause: impl ToMessage) -> ClientError {
+        ClientError::invalid(text::describe_refused_change(self.path, &cause.to_message()))
     }
 
     /// Refuses a new listener on the address of another listener.

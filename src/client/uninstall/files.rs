@@ -9,7 +9,10 @@ use djdns_api::{
     text::error::action::UNINSTALLER_LOCK_HOLDER,
     user_files::{DAMAGED_SUFFIX, LOCK_FILE, NOTICES_DIR, UserFile},
 };
-use djdns_base::{key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    key::PublicKey,
+    util::{message::message, sort::CompactSort},
+};
 use djdns_datadir::files;
 use djdns_os::{
     clock, file_system,
@@ -75,9 +78,10 @@ pub(super) fn delete_data(dir: &Path) -> Result<Vec<PathBuf>> {
         tries += 1;
     };
     let lock = lock.map_err(|error| match error {
-        LockError::Held(holder) => ClientError::refused(format!(
-            "the data was not deleted, because it is in use\nEnd {holder}, and uninstall again"
-        )),
+        LockError::Held(holder) => ClientError::refused(
+            message!("the data was not deleted, because it is in use")
+                .step(format!("End {holder}, and uninstall again")),
+        ),
         LockError::Io(error) => ClientError::from_file_error("locked", &lock_file, &error),
     })?;
     delete_own_files(dir, "", &files::is_own_folder, &|path| {

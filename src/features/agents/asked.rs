@@ -247,7 +247,7 @@ impl Agents {
         given.attempts.push(attempt);
         self.store_sent_task(given);
         if let Err(refusal) = self.send(&from, to, Body::Task(order), None, task, now.0) {
-            let words = refusal.to_string();
+            let words = refusal.message().to_text();
             let end = words.floor_char_boundary(REPORT_WORDS_BYTES_MAX);
             self.record_attempt_state(&asked.id, &task, TaskState::Failed, &words[..end]);
         }

@@ -10,23 +10,25 @@ use std::{
 use clap::{Args, Subcommand};
 use djdns_api::{
     draft::PageSelector,
-    text::{shell_word::shell_quote, truncate_with_length},
+    text::{shell_word::shell_quote, steps, truncate_with_length},
 };
 use djdns_base::{
     time::date,
     util::{
+        message::{message, step},
         people::DisplayNames,
         plural::{format_count, singular_or_plural},
     },
 };
-use djdns_cli::json::contract::prints;
-use djdns_cli::json::contract::prints_no_json;
 use djdns_cli::{
     args,
     context::CommandContext,
     input,
     input::open_input,
-    json::proposals::ProposalJson,
+    json::{
+        contract::{prints, prints_no_json},
+        proposals::ProposalJson,
+    },
     out::{OutputDestination, OutputPlace},
     output,
     output::{TextColor, sanitize},
@@ -323,7 +325,11 @@ impl AgentCommand {
                 let output = check_output_path(context, output.as_deref(), yes)?;
                 let is_pipe = stdio::is_input_piped();
                 if input.is_none() && is_pipe {
-                    context.show_note("standard input is not used. To use it, add `--input -`");
+                    context.show_note(
+                        message!("standard input is not used")
+                            .step(step!("To use it, add "["--input -"]))
+                            .joined(". "),
+                    );
                 }
                 let options = TaskOptions { to, from: from.name, within };
                 let task = match input {
@@ -338,10 +344,11 @@ impl AgentCommand {
                         false => output::print(&format!("{}\n", task.id)),
                     };
                 }
-                context.show_note(format!(
-                    "task {}. To get the result later, run `djdns agent result {0}`",
-                    task.id.short()
-                ));
+                context.show_note(
+                    message!("task {}", task.id.short())
+                        .step(step!("To get the result later, run " ["djdns agent result {}", task.id.short()]))
+                        .joined(". "),
+                );
                 wait_and_write_result(context, task, output)
             }
             AgentSubcommand::Tasks { clear: true } => {
@@ -438,8 +445,9 @@ fn create_agent(
             ));
         }
         None if agent.program.is_some() && new.page.is_none() => context.show_note(
-            "no page lists the agent, so it can be reached only by this key\n\
-                 To offer it to the members of a page, repeat the command with --page",
+            message!("no page lists the agent, so it can be reached only by this key").step(
+                step!("To offer it to the members of a page, repeat the command with " {"--page"}),
+            ),
         ),
         None => {}
     }
@@ -452,7 +460,11 @@ fn print_agents(context: &mut CommandContext) -> Result<()> {
         return output::print_json(&agents);
     }
     if agents.is_empty() {
-        context.show_note("you have no agents on this node. Create one with `djdns agent new`");
+        context.show_note(
+            message!("you have no agents on this node")
+                .step(step!("Create one with "["djdns agent new"]))
+                .joined(". "),
+        );
         return Ok(());
     }
     let mut table = TextTable::new(["NAME", "LISTED AS", "CAPABILITIES", "PROGRAM", "UNREAD"]);
@@ -519,7 +531,7 @@ fn send_message(
         "-" => input::read_stdin_text(InputLimit {
             bytes: MESSAGE_TEXT_BYTES_MAX as u64,
             of: "a message",
-            remedy: "Send several messages",
+            remedy: || step!("Send several messages"),
         })?,
         _ => text,
     };
@@ -529,7 +541,11 @@ fn send_message(
     }
     context.show_note(describe_delivery(&sent, "the message"));
     if sent.state != DeliveryState::Delivered && !context.daemon_runs()? {
-        context.show_note("no daemon runs here. The message is sent once you start `djdns serve`");
+        context.show_note(
+            message!("no daemon runs here")
+                .step(steps::start_daemon_with("The message is sent once you start "))
+                .joined(". "),
+        );
     }
     Ok(())
 }
@@ -646,8 +662,11 @@ fn wait_and_write_result(
             _ => None,
         };
         if result.is_some() && output.is_none() && text.is_none() {
-            context
-                .show_note("the result is too long for JSON, or is not text. Save it with `djdns agent result ID -o FILE`");
+            context.show_note(
+                message!("the result is too long for JSON, or is not text")
+                    .step(step!("Save it with "["djdns agent result ID -o FILE"]))
+                    .joined(". "),
+            );
         }
         let text = text.map(str::to_owned);
         output::print_json(&TaskResultJson { task: TaskJson::new(&task), text })?;
@@ -682,7 +701,9 @@ fn write_result(
 fn print_short_result(result: &Attachment) -> Result<()> {
     let Attachment::Inline(bytes) = result else {
         return Err(ClientError::refused(
-            "the result is too long to show. Write it to a file with -o FILE",
+            message!("the result is too long to show")
+                .step("Write it to a file with -o FILE")
+                .joined(". "),
         ));
     };
     let text = String::from_utf8_lossy(&bytes.0);
@@ -708,7 +729,11 @@ fn print_tasks(context: &mut CommandContext) -> Result<()> {
         return output::print_json(&Vec::from_iter(tasks.iter().map(TaskJson::with_sender)));
     }
     if tasks.is_empty() {
-        context.show_note("there are no tasks. Give a task to an agent with `djdns agent ask`");
+        context.show_note(
+            message!("there are no tasks")
+                .step(step!("Give a task to an agent with "["djdns agent ask"]))
+                .joined(". "),
+        );
         return Ok(());
     }
     let mut table =

@@ -208,7 +208,7 @@ fn run_job_in_folder(
     let agent = PublicKey::from_prevalidated(job.agent);
     let policy = with_agents(node, |agents| agents.policy(&agent)).map_err(io::Error::other)?;
     if let Some(gap) = ConfinementSupport::get().find_gap(policy.has_sockets()) {
-        return failed(&djdns_sandbox::refusal().unwrap_or_else(|| gap.advice().fact));
+        return failed(&djdns_sandbox::refusal().unwrap_or_else(|| gap.message().fact));
     }
     let is_wanted = || with_agents(node, |agents| agents.is_wanted(id)).unwrap_or(true);
     let _ = remove_folder(folder);

@@ -7,7 +7,10 @@ use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
     time::Timestamp,
-    util::sort::CompactSort,
+    util::{
+        message::{message, step},
+        sort::CompactSort,
+    },
 };
 use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
@@ -266,7 +269,11 @@ fn get_or_change_policy(
         check_system_supported()?;
         if !user.is_operator() {
             return Err(Failure::refused(
-                "only root and the daemon's user may change what an agent's program can do. Run this with `sudo`",
+                message!(
+                    "only root and the daemon's user may change what an agent's program can do"
+                )
+                .step("Run this with `sudo`")
+                .joined(". "),
             ));
         }
         policy::check_change(node, &change, agent.page.is_some())?;
@@ -314,15 +321,17 @@ fn authorize_program(user: RequestingUser, new: NewProgram) -> Result<Program, F
     }
     let file = PathBuf::from(&path);
     if !file.is_absolute() || !file.is_file() || !permissions::is_executable(&file) {
-        return Err(Failure::refused(format!(
-            "{path} is not a program that the daemon can run\n\
-             Check the path, and that the daemon's user may execute the file (`chmod +x`)"
-        )));
+        return Err(Failure::refused(
+            message!("{path} is not a program that the daemon can run")
+                .step(step!("Check the path, and that the daemon's user may execute the file (" ["chmod +x"] ")")),
+        ));
     }
     if permissions::is_world_writable(&file) {
-        return Err(Failure::refused(format!(
-            "{path} is world-writable. Run `chmod o-w` on it first"
-        )));
+        return Err(Failure::refused(
+            message!("{path} is world-writable")
+                .step(step!("Run " ["chmod o-w"] " on it first"))
+                .joined(". "),
+        ));
     }
     if memory < JOB_BYTES_MIN || files < JOB_BYTES_MIN {
         return Err(Failure::refused("a program needs at least 1M of memory, and 1M for files"));
@@ -447,10 +456,11 @@ fn choose_sender(
         (several, None) => {
             let mut names: Vec<&str> = several.iter().map(|agent| &*agent.name).collect();
             names.sort_compact();
-            return Err(Failure::refused(format!(
-                "you have several agents: {}. Choose one with --from",
-                names.join(", ")
-            )));
+            return Err(Failure::refused(
+                message!("you have several agents: {}", names.join(", "))
+                    .step(step!("Choose one with " {"--from"}))
+                    .joined(". "),
+            ));
         }
     }
     let is_taken = agents.named(DEFAULT_AGENT_NAME).is_ok();
@@ -475,11 +485,11 @@ fn resolve_recipient(node: &Node, to: &str) -> Result<Recipient, Failure> {
         let hints =
             with_agents(node, |agents| agents.card_of(&key).map(|card| card.body().nodes.clone()))?;
         let hints = hints.ok_or_else(|| {
-            Failure::not_found(format!(
-                "the location of {} is unknown\n\
-                 No page here lists the agent, and it has not sent a message to this node",
-                key.short_form()
-            ))
+            Failure::not_found(
+                message!("the location of {} is unknown", key.short_form()).cause(
+                    "No page here lists the agent, and it has not sent a message to this node",
+                ),
+            )
         })?;
         return Ok(Recipient { agent: key.raw(), name: key.stub(), hints });
     }
@@ -717,10 +727,11 @@ fn find_task_by_id_prefix(
         match &found[..] {
             [asked] => Ok(report_sent_task(node, agents, asked)),
             [] => Err(AgentError::UnknownTask { prefix: prefix.to_owned() }.into()),
-            several => Err(Failure::refused(format!(
-                "{} tasks begin with {prefix}. Use more digits",
-                several.len()
-            ))),
+            several => Err(Failure::refused(
+                message!("{} tasks begin with {prefix}", several.len())
+                    .step("Use more digits")
+                    .joined(". "),
+            )),
         }
     })?
 }

@@ -111,7 +111,7 @@ impl Agents {
         let id = Id::hash(&[b"djdns/1/report/", job.task.as_bytes(), &[job.state as u8]]);
         if let Err(refusal) = self.send(&agent, to, Body::Report(report), Some(job.task), id, now.0)
         {
-            tracing::warn!(%refusal, "cannot report the state of a task");
+            tracing::warn!(refusal = %refusal.message().fact, "cannot report the state of a task");
         }
     }
 

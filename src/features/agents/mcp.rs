@@ -11,7 +11,13 @@ use std::{
 };
 
 use data_encoding::BASE64;
-use djdns_base::{time::date, util::mutex::lock};
+use djdns_base::{
+    time::date,
+    util::{
+        message::{message, step},
+        mutex::lock,
+    },
+};
 use djdns_client::{ClientError, Result};
 use djdns_mcp::{
     limits::{MCP_RESULT_BYTES_MAX, MCP_ROWS_MAX},
@@ -184,10 +190,14 @@ fn send_message(call: &mut ToolCall) -> Result<Value> {
 
 fn read_messages(call: &mut ToolCall) -> Result<Value> {
     let agent = call.toolbox.agent.as_deref().ok_or_else(|| {
-        ClientError::refused(
-            "the user has given this assistant no mailbox\n\
-             The user can run `djdns agent new assistant`, and add `--from assistant` to `djdns mcp`",
-        )
+        ClientError::refused(message!("the user has given this assistant no mailbox").step(step!(
+            "The user can run "
+            ["djdns agent new assistant"]
+            ", and add "
+            ["--from assistant"]
+            " to "
+            ["djdns mcp"]
+        )))
     })?;
     let include_read = call.flag_argument("include_read");
     let mailbox =

@@ -14,7 +14,12 @@ use std::{
 };
 
 use djdns_api::{carry_over::PageBoundItem, failure::Failure, problem::StorageProblem};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::mutex::lock};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{message::message, mutex::lock},
+};
 use djdns_beacon::{Beacon, Code, beacons_of};
 use djdns_governance::Governance;
 use djdns_node::{
@@ -148,14 +153,13 @@ pub(crate) fn has_agents(node: &Node) -> bool {
 
 fn open_agent_store(node: &Node) -> Result<AgentStore, Failure> {
     let mut agents = Agents::default();
-    let own = node.store.load_secret(AGENTS).map_err(Failure::refused)?;
+    let own = node.store.load_secret(AGENTS).map_err(|lost| Failure::refused(lost.message()))?;
     if !own.is_empty() {
         agents.restore_own(&own).map_err(|why| {
-                Failure::refused(format!(
-                    "the file `agents` cannot be read: {why}\n\
-                     If an older djdns wrote it, delete the file `format` beside it, and restart djdns"
-                ))
-            })?;
+            Failure::refused(message!("the file `agents` cannot be read: {why}").step(
+                "If an older djdns wrote it, delete the file `format` beside it, and restart djdns",
+            ))
+        })?;
     }
     let log = match load_mail_log(node, &mut agents) {
         Err(error @ StoreError::Damaged(_)) => {

@@ -49,7 +49,7 @@ pub(crate) enum Change {
 }
 
 /// Why something cannot be done.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum AgentRefusal {
     /// This node has no agent with this name.
     Unknown(String),
@@ -69,7 +69,13 @@ pub(crate) enum AgentRefusal {
     Refused(String),
     /// The task has ended.
     NoTask(String),
-    Card(#[from] CardRefusal),
+    Card(CardRefusal),
+}
+
+impl From<CardRefusal> for AgentRefusal {
+    fn from(refusal: CardRefusal) -> AgentRefusal {
+        AgentRefusal::Card(refusal)
+    }
 }
 
 /// Why an agent takes no tasks from a sender. The sender gets the sentence.

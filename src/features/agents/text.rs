@@ -3,6 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use djdns_api::text::shell_word::shell_quote;
+use djdns_base::util::message::{Message, message, step, to_message};
 
 use super::{
     api::{AgentError, AgentNote},
@@ -14,60 +15,57 @@ use super::{
 /// The agents that an error names (choice: a line).
 const OFFERS_SHOWN_MAX: usize = 3;
 
-impl Display for AgentError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(AgentError);
+
+impl AgentError {
+    pub(crate) fn message(&self) -> Message {
         use AgentError::*;
         match self {
-            NameTaken { listed_as, page, name } => write!(
-                f,
-                "{listed_as} already belongs to another agent\n\
-                 Choose another name, or propose removing that agent first: `djdns delete {} AGENT --page {}`",
-                shell_quote(name),
-                shell_quote(djdns_api::text::display_domain(page))
-            ),
-            ProgramNeedsOperator { path } => write!(
-                f,
-                "only root and the daemon's user may choose an agent's program, because it runs as that user\n\
-                 Run this with `sudo`, or start a daemon of your own with `djdns serve --data-dir DIR`\n\
-                 The program was {}",
-                shell_quote(path)
-            ),
-            NotListed { name } => write!(
-                f,
-                "no page here lists an agent at {name}\n\
-                 `djdns agent find` shows the listed agents. If the agent's page is not stored here, `djdns page join` \
-                 fetches it"
-            ),
-            NotOffered { capability } => write!(
-                f,
-                "no agent in a page here offers `{capability}`. `djdns agent find` shows what is offered"
-            ),
+            NameTaken { listed_as, page, name } => {
+                message!("{listed_as} already belongs to another agent")
+                    .step(step!(
+                        "Choose another name, or propose removing that agent first: "
+                        ["djdns delete {} AGENT --page {}", shell_quote(name), shell_quote(djdns_api::text::display_domain(page))]
+                    ))
+            }
+            ProgramNeedsOperator { path } => {
+                message!(
+                    "only root and the daemon's user may choose an agent's program, because it runs as that user"
+                )
+                .step(step!(
+                    "Run this with `sudo`, or start a daemon of your own with "
+                    ["djdns serve --data-dir DIR"]
+                ))
+                .cause(format!("The program was {}", shell_quote(path)))
+            }
+            NotListed { name } => message!("no page here lists an agent at {name}")
+                .step(step!(["djdns agent find"] " shows the listed agents"))
+                .step(step!("If the agent's page is not stored here, " ["djdns page join"] " fetches it"))
+                .joined(". "),
+            NotOffered { capability } => message!("no agent in a page here offers `{capability}`")
+                .step(step!(["djdns agent find"] " shows what is offered"))
+                .joined(". "),
             OfferedByStrangers { capability, names } => {
-                writeln!(f, "no agent of yours or of your clubs' members offers `{capability}`")?;
                 let shown = &names[..names.len().min(OFFERS_SHOWN_MAX)];
-                write!(
-                    f,
-                    "Other people offer it, and could read your input: {}",
-                    shown.join(", ")
-                )?;
-                if names.len() > shown.len() {
-                    write!(f, ", and more in `djdns agent find`")?;
-                }
-                write!(f, "\nTo choose one of these agents, name it with --to")
+                let more =
+                    (names.len() > shown.len()).then(|| step!("and more in " ["djdns agent find"]));
+                message!("no agent of yours or of your clubs' members offers `{capability}`")
+                    .cause(format!("Other people offer it, and could read your input: {}", shown.join(", ")))
+                    .step(more)
+                    .joined(", ")
+                    .step(step!("To choose one of these agents, name it with " {"--to"}))
             }
-            OfFormerMember { name } => write!(
-                f,
-                "{name} belongs to a former member, so it gets no tasks\n\
-                 `djdns agent find` shows other agents"
-            ),
-            UnknownTask { prefix } => {
-                write!(f, "none of your tasks starts with {prefix}. `djdns agent tasks` lists them")
+            OfFormerMember { name } => {
+                message!("{name} belongs to a former member, so it gets no tasks")
+                    .step(step!(["djdns agent find"] " shows other agents"))
             }
-            AmbiguousName { name } => write!(
-                f,
-                "several agents are named {name}\n\
-                 Give the agent's key instead. `djdns agent find --json` and `djdns agent list --json` show the keys"
-            ),
+            UnknownTask { prefix } => message!("none of your tasks starts with {prefix}")
+                .step(step!(["djdns agent tasks"] " lists them"))
+                .joined(". "),
+            AmbiguousName { name } => message!("several agents are named {name}")
+                .step("Give the agent's key instead")
+                .step(step!(["djdns agent find --json"] " and " ["djdns agent list --json"] " show the keys"))
+                .joined(". "),
         }
     }
 }
@@ -83,42 +81,40 @@ impl Display for AgentNote<'_> {
     }
 }
 
-impl Display for AgentRefusal {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(AgentRefusal);
+
+impl AgentRefusal {
+    pub(crate) fn message(&self) -> Message {
         use AgentRefusal::*;
         match self {
-            Unknown(name) => write!(
-                f,
-                "there is no agent `{name}` on this node. `djdns agent list` shows the agents"
-            ),
-            Taken(name) => write!(
-                f,
-                "there is an agent `{name}` here already. Remove it first with `djdns agent remove {name}`"
-            ),
-            Name(name) => write!(
-                f,
-                "`{name}` is not a valid agent name. Use at most {AGENT_NAME_CHARS_MAX} letters, digits and hyphens"
-            ),
-            Many => write!(f, "this node has {AGENTS_MAX} agents already, which is the limit"),
-            OutgoingFull(count) => write!(
-                f,
-                "{count} messages are waiting for delivery, which is the limit\n\
-                 Try again when the recipients' nodes are reachable"
-            ),
-            TooLong => write!(
-                f,
-                "the text is too long: a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes. Split it into several messages"
-            ),
-            ManyTasks(count) => write!(
-                f,
-                "{count} tasks are open, which is the limit. Cancel some with `djdns agent cancel`"
-            ),
-            NoRoom => f.write_str(
-                "the agent's inbox is full. Try again when its owner has read some messages",
-            ),
-            Refused(why) => write!(f, "the message is refused: {why}"),
-            NoTask(id) => write!(f, "the task {id} has ended already"),
-            Card(refusal) => write!(f, "cannot create the agent's card: {refusal}"),
+            Unknown(name) => message!("there is no agent `{name}` on this node")
+                .step(step!(["djdns agent list"] " shows the agents"))
+                .joined(". "),
+            Taken(name) => message!("there is an agent `{name}` here already")
+                .step(step!("Remove it first with "["djdns agent remove {name}"]))
+                .joined(". "),
+            Name(name) => message!("`{name}` is not a valid agent name")
+                .step(format!("Use at most {AGENT_NAME_CHARS_MAX} letters, digits and hyphens"))
+                .joined(". "),
+            Many => message!("this node has {AGENTS_MAX} agents already, which is the limit"),
+            OutgoingFull(count) => {
+                message!("{count} messages are waiting for delivery, which is the limit")
+                    .step("Try again when the recipients' nodes are reachable")
+            }
+            TooLong => message!(
+                "the text is too long: a message has at most {MESSAGE_TEXT_BYTES_MAX} bytes"
+            )
+            .step("Split it into several messages")
+            .joined(". "),
+            ManyTasks(count) => message!("{count} tasks are open, which is the limit")
+                .step(step!("Cancel some with "["djdns agent cancel"]))
+                .joined(". "),
+            NoRoom => message!("the agent's inbox is full")
+                .step("Try again when its owner has read some messages")
+                .joined(". "),
+            Refused(why) => message!("the message is refused: {why}"),
+            NoTask(id) => message!("the task {id} has ended already"),
+            Card(refusal) => message!("cannot create the agent's card: {refusal}"),
         }
     }
 }

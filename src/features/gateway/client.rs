@@ -5,7 +5,8 @@ pub(super) mod passes;
 
 use std::net::SocketAddr;
 
-use djdns_api::features::gateway::HttpsReport;
+use djdns_api::{features::gateway::HttpsReport, text::display_domain};
+use djdns_base::util::message::message;
 use djdns_client::{
     error::{ClientError, Result},
     session::Client,
@@ -27,10 +28,11 @@ pub fn web_url(client: &mut Client, name: &Name) -> Result<String> {
         return Ok(host::introduction_url(address.port()));
     }
     host::name_url(name, address.port()).ok_or_else(|| {
-            ClientError::invalid(format!(
-                "a browser cannot open {name}\nA host has only letters, digits, `-` and `_`, and is not below `djdns`"
-            ))
-        })
+        ClientError::invalid(
+            message!("a browser cannot open {}", display_domain(name))
+                .cause("A host has only letters, digits, `-` and `_`, and is not below `djdns`"),
+        )
+    })
 }
 
 /// The sites and services of all pages.

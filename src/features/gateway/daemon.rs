@@ -225,8 +225,12 @@ impl GatewayBackend for NodeBackend {
             )),
             Err(failure) => {
                 let status = StatusCode::from_u16(failure.error.http_status());
-                let (fact, cause) = failure.failure_and_advice();
-                let text = format!("{}\n{cause}", super::http::format_as_sentence(&fact));
+                let message = failure.message();
+                let text = format!(
+                    "{}\n{}",
+                    super::http::format_as_sentence(&message.fact),
+                    message.remedy_text()
+                );
                 let title = format!("{} cannot be opened", name.name.to_host());
                 Err(Box::new(error_page(status.unwrap_or(StatusCode::BAD_GATEWAY), &title, &text)))
             }

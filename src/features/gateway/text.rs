@@ -9,6 +9,7 @@ use std::{
 };
 
 use djdns_api::{features::gateway::HttpsReport, text::features::gateway::https_command};
+use djdns_base::util::message::{Message, message, step, to_message};
 use djdns_services::ServiceError;
 use djdns_web::host::introduction_url;
 
@@ -23,26 +24,31 @@ pub(crate) fn describe_unreachable_gateway(destination: SocketAddr) -> String {
     )
 }
 
-impl Display for OpenNameError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(OpenNameError);
+
+impl OpenNameError {
+    pub(crate) fn message(&self) -> Message {
         match self {
-            OpenNameError::NoSuchName(name) => write!(
-                f,
-                "no page has the name {}\n\
-                 If it is new, its proposal may still need votes. `djdns site list` and `djdns share list` show the state of each name",
-                name.to_host()
-            ),
-            OpenNameError::NotAWebName(name) => write!(
-                f,
-                "{0} does not lead to a site or a service\n\
-                 A participant of its page can run `djdns site publish FOLDER {0}`",
-                name.to_host()
-            ),
-            OpenNameError::NoPort => f.write_str(
-                "the daemon has no port for sites\n\
-                 It runs with `--web off` or `--http off`, or its port is taken: see `djdns status`\n\
-                 Restart it with a free address, as in `djdns serve --web 127.0.0.1:8065`",
-            ),
+            OpenNameError::NoSuchName(name) => message!("no page has the name {}", name.to_host())
+                .cause("If it is new, its proposal may still need votes")
+                .step(step!(["djdns site list"] " and " ["djdns share list"] " show the state of each name"))
+                .joined(". "),
+            OpenNameError::NotAWebName(name) => {
+                message!("{} does not lead to a site or a service", name.to_host()).step(step!(
+                    "A participant of its page can run "
+                    ["djdns site publish FOLDER {}", name.to_host()]
+                ))
+            }
+            OpenNameError::NoPort => message!("the daemon has no port for sites")
+                .step(step!(
+                    "It runs with "
+                    ["--web off"]
+                    " or "
+                    ["--http off"]
+                    ", or its port is taken: see "
+                    ["djdns status"]
+                ))
+                .step(step!("Restart it with a free address, as in " ["djdns serve --web 127.0.0.1:8065"])),
         }
     }
 }
@@ -58,7 +64,7 @@ impl Display for GatewayNotice<'_> {
                  `djdns share 8096 --at films.ourclub` shares a service that runs on this machine.\n\
                  {} opens these names by https, without .localhost and the port.\n\
                  `djdns open` opens the console, where you vote.",
-                https_command("ourclub")
+                https_command("ourclub").to_text()
             ),
             NoSuchName => f.write_str(
                 "No page that this node trusts has this name. Check its spelling.\n\
@@ -92,7 +98,7 @@ impl Display for GatewayNotice<'_> {
                 "A member gets a pass with `djdns gateway pass {}`, and scans its code with this device.",
                 settings.domain.to_host()
             ),
-            ServiceAtGateway(error @ (ServiceError::NoGateway | ServiceError::FormerMember), _) => write!(f, "{}.", error.advice()),
+            ServiceAtGateway(error @ (ServiceError::NoGateway | ServiceError::FormerMember), _) => write!(f, "{}.", error.explain().to_text()),
             ServiceAtGateway(..) => f.write_str("Try again later, or tell the member who shares it."),
             ShowTlsa(name) => {
                 write!(f, "`djdns resolve _443._tcp.{} TLSA` shows the record.", name.to_host())

@@ -7,15 +7,17 @@ use std::{
 
 use crate::api::Download;
 use clap::{Args, Subcommand};
-use djdns_api::{draft::PageSelector, grants::StoredAccess};
-use djdns_base::util::plural::{singular_or_plural, size};
-use djdns_cli::json::contract::prints;
-use djdns_cli::propose::batch::ProposedBatchJson;
+use djdns_api::{draft::PageSelector, grants::StoredAccess, text::steps};
+use djdns_base::util::{
+    message::{Message, message, step},
+    plural::{singular_or_plural, size},
+};
 use djdns_cli::{
     args,
     context::CommandContext,
+    json::contract::prints,
     output,
-    propose::{ProposerArgs, batch},
+    propose::{ProposerArgs, batch, batch::ProposedBatchJson},
     secret_output::SecretOutput,
 };
 use djdns_client::{Client, ClientError, Result, secrets::SecretKind};
@@ -231,7 +233,12 @@ impl TrackCommand {
                 }
 
                 let page = context.resolve_only_page(page).map_err(|_| {
-                    ClientError::invalid("the page is missing\nName it with --page, or only store the files with --no-propose")
+                    ClientError::invalid(message!("the page is missing").step(step!(
+                        "Name it with "
+                        {"--page"}
+                        ", or only store the files with "
+                        {"--no-propose"}
+                    )))
                 })?;
                 add_music(
                     context,
@@ -303,10 +310,15 @@ fn add_music(
 
     let left = proposed.groups_left_out;
     if left > 0 && !options.dry_run {
-        context.report_omission(format!(
-            "{left} {} not proposed, because you have no free slots\nThe files are stored; {RUN_AGAIN_ADVICE}",
-            singular_or_plural(left, "album is", "albums are")
-        ));
+        context.report_omission(
+            message!(
+                "{left} {} not proposed, because you have no free slots",
+                singular_or_plural(left, "album is", "albums are")
+            )
+            .cause("The files are stored")
+            .step(RUN_AGAIN_ADVICE)
+            .joined("; "),
+        );
     }
     batch::show(context, &proposed, options.dry_run)
 }
@@ -352,10 +364,10 @@ fn verify_tracks(context: &mut CommandContext, name: Option<&str>) -> Result<()>
         output::print_json(&checked)?;
     }
     if !titles.is_empty() {
-        return Err(ClientError::refused(format!(
-            "these tracks are damaged on disk: {}\n`djdns track get` downloads the damaged pieces again",
-            titles.join(", ")
-        )));
+        return Err(ClientError::refused(
+            message!("these tracks are damaged on disk: {}", titles.join(", "))
+                .step(step!(["djdns track get"] " downloads the damaged pieces again")),
+        ));
     }
     if context.json {
         return Ok(());
@@ -384,11 +396,16 @@ fn configure_copies(
     }
     let limit = if bytes_max == u64::MAX { "none".to_owned() } else { size(bytes_max) };
     context.show_note(match copies {
-        0 => format!("this node no longer keeps copies of the music of {page} for other nodes"),
-        copies => format!(
-            "this node helps to keep {copies} copies of the music of {page} while `djdns serve` runs\n\
-             Size limit: {limit}. `djdns track list {page}` shows which tracks are on this machine"
-        ),
+        0 => message!("this node no longer keeps copies of the music of {page} for other nodes"),
+        copies => Message::default()
+            .step(step!(
+                "this node helps to keep {copies} copies of the music of {page} while "
+                ["djdns serve"]
+                " runs"
+            ))
+            .cause(format!("Size limit: {limit}"))
+            .step(step!(["djdns track list {page}"] " shows which tracks are on this machine"))
+            .joined(". "),
     });
     Ok(())
 }
@@ -432,8 +449,10 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
     }
     if address.is_none() && gateway.is_none() {
         return Err(ClientError::refused(
-            "the server for music players is not running\n\
-             Start `djdns serve`. If the address is in use, choose another with `--content`",
+            message!("the server for music players is not running")
+                .step(steps::start_daemon_with("Start "))
+                .step(step!("If the address is in use, choose another with "["--content"]))
+                .joined(". "),
         ));
     }
     let mut lines = Vec::new();
@@ -457,9 +476,14 @@ fn print_player_login(context: &mut CommandContext) -> Result<()> {
     out.print(&(lines.join("\n") + "\n"))?;
     if servers.is_empty() && gateway.is_none() {
         let port = address.map_or(0, |address| address.port());
-        context.show_note(format!("only this machine can use this address\n\
-             For devices on your network, list them in `allow` in the configuration, and start the daemon with `--content 0.0.0.0:{port}`\n\
-             If your club has a gateway, a phone can use it: see `djdns gateway pass --help`"));
+        context.show_note(
+            message!("only this machine can use this address")
+                .step(step!(
+                    "For devices on your network, list them in `allow` in the configuration, and start the daemon with "
+                    ["--content 0.0.0.0:{port}"]
+                ))
+                .step(step!("If your club has a gateway, a phone can use it: see " ["djdns gateway pass --help"])),
+        );
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use djdns_api::{
     problem::{BindFailure, BindReason, Problem},
     text::error::peer::describe_peers_off,
 };
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::message};
 use djdns_daemon::{
     handle::DaemonHandle,
     handlers::{Api, registry::Handlers},
@@ -65,16 +65,16 @@ pub(crate) fn register(handlers: &mut Handlers) {
         let store = cx.node.content()?;
         let size = store.get(&content).map_or(0, |held| held.tree.size());
         let mut on_progress = |done| (cx.progress)("reading", done, size);
-        let is_right = store.verify(&content, &mut on_progress).map_err(Failure::refused)?;
+        let is_right = store.verify(&content, &mut on_progress)?;
         if !is_right {
-            store.demote(&content).map_err(Failure::refused)?;
+            store.demote(&content)?;
             copies::schedule_copy_check(cx.api);
         }
         Ok(is_right)
     });
     handlers.add(|cx, calls::PinContent { content, pin }| {
         let pin = if pin { Pin::Person } else { Pin::None };
-        cx.node.content()?.pin(&content, pin).map_err(Failure::refused)
+        cx.node.content()?.pin(&content, pin).map_err(Failure::from)
     });
 
     copies::register(handlers);
@@ -144,10 +144,12 @@ fn fetch_content(
     });
     ended.map_err(|error| match error {
         DownloadError::Failed(why) => Failure::refused(why),
-        DownloadError::Stalled(why) => Failure::unreachable(format!(
-            "`{}` cannot be fetched now: {why}\nTry again when a node that has the content is connected. The download then resumes",
-            track.title
-        )),
+        DownloadError::Stalled(why) => Failure::unreachable(
+            message!("`{}` cannot be fetched now: {why}", track.title)
+                .step("Try again when a node that has the content is connected")
+                .cause("The download then resumes")
+                .joined(". "),
+        ),
     })?;
 
     let faulty_peers =

@@ -1,32 +1,40 @@
 //! Describes problems of music, and changes of music records as albums. Records that belong to no album are counted.
 
-use std::fmt::{self, Display, Formatter};
-
 use djdns_api::{
     limits::FOLLOW_POLICIES_MAX,
-    text::{plain_text::sanitize, shell_word::shell_quote},
+    problem::steps::RemedyPlace,
+    text::{plain_text::sanitize, shell_word::shell_quote, steps},
 };
-use djdns_base::util::plural::{format_count, singular_or_plural};
+use djdns_base::util::{
+    message::{Message, message, step, to_message},
+    plural::{format_count, singular_or_plural},
+};
 
 use super::api::{Album, MusicError, MusicNote};
 
-impl Display for MusicError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&match self {
-            MusicError::TooManyKeptPages => format!(
-                "content of {FOLLOW_POLICIES_MAX} pages is kept already, which is the limit\n\
-                 Stop keeping the content of a page with `djdns track keep PAGE --copies 0`"
-            ),
-            MusicError::NoDaemon => {
-                "no daemon is running, so nothing can be fetched: start `djdns serve`".into()
-            }
+to_message!(MusicError);
+
+impl MusicError {
+    pub(crate) fn message(&self) -> Message {
+        match self {
+            MusicError::TooManyKeptPages => message!(
+                "content of {FOLLOW_POLICIES_MAX} pages is kept already, which is the limit"
+            )
+            .step(step!(
+                "Stop keeping the content of a page with "["djdns track keep PAGE --copies 0"]
+            )),
+            MusicError::NoDaemon => message!("no daemon is running, so nothing can be fetched")
+                .step(steps::start_daemon_with("start "))
+                .joined(": "),
             MusicError::NotListed { content } => {
-                format!("no page here lists the content {content}. See `djdns track list`")
+                message!("no page here lists the content {content}")
+                    .step(step!("See "["djdns track list"]).action(RemedyPlace::Music))
+                    .joined(". ")
             }
-            MusicError::UnknownTitle { name } => {
-                format!("{}. `djdns track list` shows all", unknown_title_message(name))
-            }
-        })
+            MusicError::UnknownTitle { name } => message!("{}", unknown_title_message(name))
+                .step(step!(["djdns track list"] " shows all").action(RemedyPlace::Music))
+                .joined(". "),
+        }
     }
 }
 
@@ -34,32 +42,33 @@ pub(crate) fn unknown_title_message(name: &str) -> String {
     format!("no track or album on this machine is called `{name}`")
 }
 
-impl Display for MusicNote {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
+to_message!(MusicNote);
+
+impl MusicNote {
+    pub(crate) fn message(&self) -> Message {
         let (fact, page, proposals) = match self {
             MusicNote::ListedApart { titles } => {
-                return write!(
-                    f,
-                    "listed apart from an album of the same title, because the date or the tracks differ: {titles}\n\
-                     To keep only one of them, remove the other with `djdns track unlist`"
-                );
+                return message!(
+                    "listed apart from an album of the same title, because the date or the tracks differ: {titles}"
+                )
+                .step(step!("To keep only one of them, remove the other with " ["djdns track unlist"]));
             }
             MusicNote::StillKeeps { page } => {
-                return write!(
-                    f,
-                    "this machine still keeps other music of {page}, which may use the free space\n\
-                     To limit that: `djdns track keep {page} --max-size SIZE`"
-                );
+                return message!(
+                    "this machine still keeps other music of {page}, which may use the free space"
+                )
+                .step(step!("To limit that: "["djdns track keep {page} --max-size SIZE"]));
             }
             MusicNote::LastCopiesStay { count } => {
-                return write!(
-                    f,
-                    "{} beyond the limit may be the last {}, and {} while the disk has space\n\
-                     No connected member keeps this music. To delete it anyway, run the command again with --yes",
+                return message!(
+                    "{} beyond the limit may be the last {}, and {} while the disk has space",
                     format_count(*count, "file"),
                     singular_or_plural(*count, "copy", "copies"),
                     singular_or_plural(*count, "stays", "stay")
-                );
+                )
+                .cause("No connected member keeps this music")
+                .step(step!("To delete it anyway, run the command again with " {"--yes"}))
+                .joined(". ");
             }
             MusicNote::PartlyProposed { page, proposals } => {
                 ("some of this music is already proposed, with other tracks", page, proposals)
@@ -70,7 +79,10 @@ impl Display for MusicNote {
                 proposals,
             ),
         };
-        write!(f, "{fact}: {proposals}\n`djdns proposals {}` shows it", shell_quote(page))
+        message!("{fact}: {proposals}").step(
+            step!(["djdns proposals {}", shell_quote(page)] " shows it")
+                .action(RemedyPlace::Proposals(page.clone())),
+        )
     }
 }
 

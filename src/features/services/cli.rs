@@ -7,12 +7,17 @@ use djdns_api::{
         url::ServiceUrl,
     },
     grants::StoredAccess,
-    text::{display_domain, shell_word::quote_page_name},
+    text::{display_domain, shell_word::quote_page_name, steps},
 };
-use djdns_cli::json::contract::prints;
+use djdns_base::util::message::{Message, message, step};
 use djdns_cli::{
-    args, context::CommandContext, json::proposals::ProposalJson, output, propose,
-    propose::ProposerArgs, table, table::TextTable,
+    args,
+    context::CommandContext,
+    json::{contract::prints, proposals::ProposalJson},
+    output, propose,
+    propose::ProposerArgs,
+    table,
+    table::TextTable,
 };
 use djdns_client::{ClientError, Name, Result};
 use djdns_page::web_host::is_certifiable;
@@ -112,7 +117,7 @@ fn parse_port_or_url(text: &str) -> std::result::Result<PortOrUrl, String> {
 }
 
 fn parse_gateway(text: &str) -> std::result::Result<AdmittedGateway, String> {
-    AdmittedGateway::parse(text).ok_or_else(|| ShareError::InvalidGateway.to_string())
+    AdmittedGateway::parse(text).ok_or_else(|| ShareError::InvalidGateway.message().to_text())
 }
 
 #[derive(Subcommand)]
@@ -182,7 +187,7 @@ fn service_to_json<'a>(
         listening: service.is_listening,
         proxy: service.share().proxy.clone(),
         works: service.visit().and_then(Visit::works),
-        problem: fault.map(|fault| fault.advice_with_command(service.share()).to_string()),
+        problem: fault.map(|fault| fault.message_with_command(service.share()).to_text()),
         allowed_origins: service.share().allowed_origins.iter().map(Name::to_string).collect(),
         gateways: service.share().gateways.iter().map(ToString::to_string).collect(),
         proposal,
@@ -214,14 +219,23 @@ impl ShareCommand {
         let propose = (!self.no_propose).then(|| self.casting.options());
         let earlier = shared_services(context).unwrap_or_default();
         let earlier = earlier.into_iter().find(|service| service.name == share.name);
-        let change = share_service_with_consent(context, share, propose.as_ref(), self.yes).inspect_err(|error| {
-            if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
-                context.show_note(
-                    "note: with --no-propose, a member can propose the name on another machine\n\
-                     If you are a member on another machine, run `djdns join INVITATION --recover` here",
-                );
-            }
-        })?;
+        let change = share_service_with_consent(context, share, propose.as_ref(), self.yes)
+            .inspect_err(|error| {
+                if matches!(error, ClientError::NotParticipant { .. } | ClientError::NoKey { .. }) {
+                    context.show_note(
+                        Message::default()
+                            .step(step!(
+                                "note: with "
+                                {"--no-propose"}
+                                ", a member can propose the name on another machine"
+                            ))
+                            .step(
+                                steps::recover_key("If you are a member on another machine, run ")
+                                    .and(" here"),
+                            ),
+                    );
+                }
+            })?;
         print_share_change(context, &change)?;
         let service = &change.service;
         let name = quote_page_name(&change.service.name);
@@ -252,7 +266,9 @@ impl ShareCommand {
             ));
         }
         if service.is_named {
-            context.show_note(format!("Visitors run `djdns open {name}`, or `djdns pipe {name}`"));
+            context.show_note(
+                step!("Visitors run " ["djdns open {name}"] ", or " ["djdns pipe {name}"]),
+            );
         } else if change.proposal.is_some() {
             context.show_note("The name leads here once the proposal has enough votes");
         } else {
@@ -290,7 +306,9 @@ impl ShareCommand {
         }
         print_service_advice(context, service);
         if !context.daemon_runs()? {
-            context.show_note("note: the service is reachable only while `djdns serve` runs");
+            context.show_note(
+                step!("note: the service is reachable only while " ["djdns serve"] " runs"),
+            );
         }
         Ok(())
     }
@@ -305,10 +323,12 @@ impl ShareCommand {
                 Share::of_url(name, Proxy { url: url.clone(), host, omits_forwarding, pin })
             }
             PortOrUrl::Port(port) if host.is_some() || omits_forwarding || pin.is_some() => {
-                return Err(ClientError::invalid(format!(
-                    "--host, --no-forwarded-headers and --pin need a URL, because a port's bytes pass unchanged\n\
-                     Give http://localhost:{port} in place of {port}"
-                )));
+                return Err(ClientError::invalid(
+                    message!(
+                        "--host, --no-forwarded-headers and --pin need a URL, because a port's bytes pass unchanged"
+                    )
+                    .step(format!("Give http://localhost:{port} in place of {port}")),
+                ));
             }
             PortOrUrl::Port(port) => Share::of_port(name, *port),
         };
@@ -326,13 +346,17 @@ impl ShareCommand {
 /// Tries services. A failure is only a note, because the services are still shared and listed.
 fn try_services(context: &mut CommandContext) -> Option<Vec<SharedService>> {
     let tried = crate::client::try_services(context, None);
-    tried.inspect_err(|error| context.show_note(format!("note: no visit was tried: {error}"))).ok()
+    tried
+        .inspect_err(|error| {
+            context.show_note(message!("note: no visit was tried: ").because(error.message()));
+        })
+        .ok()
 }
 
 /// Says why visitors do not get a service, and what mends that.
 fn print_service_advice(context: &CommandContext, service: &SharedService) {
     let Some(fault) = service.visit().and_then(Visit::fault) else { return };
-    context.show_note(format!("warning: {}", fault.advice(service.share())));
+    context.show_note(message!("warning: ").because(fault.message(service.share())));
     if let Some(mended) = fault.suggest_fixed_share(service.share()) {
         context.suggest_command(&mended.to_command_line());
     }
@@ -378,8 +402,11 @@ fn list_services(context: &mut CommandContext) -> Result<()> {
         return output::print_json(&rows);
     }
     if services.is_empty() {
-        context
-            .show_note("this machine shares no services. `djdns share PORT --at NAME` shares one");
+        context.show_note(
+            message!("this machine shares no services")
+                .step(step!(["djdns share PORT --at NAME"] " shares one"))
+                .joined(". "),
+        );
         return Ok(());
     }
     let mut rows = TextTable::new(["NAME", "PORT", "FOR", "STATE"]);

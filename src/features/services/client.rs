@@ -9,7 +9,11 @@ use djdns_api::{
     links::ParentPage,
     text::features::services::visit::describe_skipped_login,
 };
-use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{message::message, sort::CompactSort},
+};
 use djdns_client::{
     Client, ClientError, Proposal, ProposeOptions, Result, Risk,
     propose::{
@@ -191,9 +195,10 @@ pub fn unshare(client: &mut Client, name: &Name, options: &ShareOptions) -> Resu
         match propose_record_removal(client, &removed, options) {
             Ok(proposed) => proposal = Some(proposed),
             Err(error) => {
-                let message = format!(
-                    "the service is off, but the deletion of its SERVICE record was not proposed\n{error}"
-                );
+                let message = message!(
+                    "the service is off, but the deletion of its SERVICE record was not proposed"
+                )
+                .then(error.message());
                 // Without a member's key, or on a full disk, closing is all that this machine can do.
                 match error.variant() {
                     ClientError::NoFreeSlot { .. } | ClientError::WrongPassphrase { .. } => {

@@ -17,6 +17,7 @@ use djdns_api::{
     text::capitalize,
     trace::{MachineState, ServiceMachine},
 };
+use djdns_base::util::message::{Message, message};
 use djdns_daemon::{handle::DaemonHandle, handlers::Api};
 use djdns_node::Node;
 use djdns_os::control_socket;
@@ -74,17 +75,15 @@ pub struct OpenServiceError {
 }
 
 impl OpenServiceError {
-    /// The failure, and the cause with its remedy.
-    pub fn failure_and_advice(&self) -> (String, String) {
+    pub fn message(&self) -> Message {
         let error = self.error;
-        let advice = self.error.advice();
-        let Some(machine) = &self.machine else { return (error.to_string(), advice.to_owned()) };
+        let Some(machine) = &self.machine else { return message!("{error}").then(error.explain()) };
         let place = format!("the service is on {}", machine.title());
         if error == ServiceError::Unreachable {
-            let cause = machine.trouble().unwrap_or_else(|| advice.to_owned());
-            return (format!("{place}, which cannot be reached"), cause);
+            let cause = machine.trouble().map_or_else(|| error.explain(), Message::new);
+            return message!("{place}, which cannot be reached").then(cause);
         }
-        (error.to_string(), format!("{}. {advice}", capitalize(&place)))
+        message!("{error}").cause(capitalize(&place)).then(error.explain())
     }
 }
 
@@ -210,8 +209,7 @@ pub(crate) fn open_pipe(
         machine,
     ));
     let stream = stream.map_err(|failure| {
-        let (fact, cause) = failure.failure_and_advice();
-        let message = format!("{fact}\n{cause}");
+        let message = failure.message();
         match failure.error.http_status() {
             403 => Failure::refused(message),
             _ => Failure::unreachable(message),

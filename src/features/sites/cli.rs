@@ -8,13 +8,15 @@ use clap::{Args, Subcommand};
 use djdns_api::text::{display_domain, shell_word::quote_page_name};
 use djdns_base::{
     id::Id,
-    util::plural::{format_count, size},
+    util::{
+        message::{message, step},
+        plural::{format_count, size},
+    },
 };
-use djdns_cli::json::contract::prints;
 use djdns_cli::{
     args,
     context::CommandContext,
-    json::proposals::ProposalJson,
+    json::{contract::prints, proposals::ProposalJson},
     output,
     output::sanitize,
     propose,
@@ -131,7 +133,11 @@ impl SiteCommand {
         match self.action {
             SiteSubcommand::Publish { folder, name, dry_run, yes, allow_secret, casting } => {
                 if !folder.exists() && Path::new(&display_domain(&name)).is_dir() {
-                    context.show_hint("the folder comes first: `djdns site publish FOLDER NAME`");
+                    context.show_hint(
+                        message!("the folder comes first")
+                            .step(step!(["djdns site publish FOLDER NAME"]))
+                            .joined(": "),
+                    );
                 }
 
                 let name = if casting.author.key.is_some() {
@@ -160,7 +166,9 @@ impl SiteCommand {
                 }
                 if report.sites.is_empty() {
                     context.show_note(
-                        "no page here has a site. Publish one: `djdns site publish FOLDER NAME`",
+                        message!("no page here has a site")
+                            .step(step!("Publish one: "["djdns site publish FOLDER NAME"]))
+                            .joined(". "),
                     );
                     return Ok(());
                 }
@@ -225,7 +233,7 @@ fn print_published_site(
     if proposal.votes_needed.is_some() {
         let page = quote_page_name(&page);
         let id = proposal.id.short();
-        context.show_note(format!("other members approve it with `djdns vote {page} {id}`"));
+        context.show_note(step!("other members approve it with "["djdns vote {page} {id}"]));
     }
     Ok(())
 }

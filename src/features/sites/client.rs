@@ -23,7 +23,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     util::{
-        advice::advice,
+        message::message,
         plural::{format_count, size},
     },
 };
@@ -357,7 +357,8 @@ fn check_conflicting_records(client: &Client, name: &Name, place: &RecordLocatio
     }
     if has(RecordType::A) || has(RecordType::AAAA) {
         client.show_hint(format!(
-            "the addresses of {name} stay, but the gateway will show this site instead of their server"
+            "the addresses of {} stay, but the gateway will show this site instead of their server",
+            display_domain(name)
         ));
     }
     Ok(())
@@ -387,10 +388,13 @@ fn report_omissions(client: &Client, folder: &SiteFolder, host_bytes_max: u64) {
         }
     }
     if folder.bytes > host_bytes_max {
-        client.warn_with_remedy(advice!(
-            "hosts may not keep a copy of this site, because it is larger than {}", size(host_bytes_max);
-            "Each host can raise `sites-host-size` in [content] in its configuration"
-        ));
+        client.warn(
+            message!(
+                "hosts may not keep a copy of this site, because it is larger than {}",
+                size(host_bytes_max)
+            )
+            .cause("Each host can raise `sites-host-size` in [content] in its configuration"),
+        );
     }
 }
 
@@ -410,7 +414,7 @@ fn report_findings(client: &Client, findings: &SiteFindings) {
         client.warn("the folder has no index.html, so the site has no start page");
     }
     for file in misnamed_files {
-        client.warn_with_remedy(SiteNote::Misnamed(file).advice());
+        client.warn(SiteNote::Misnamed(file));
     }
     for (count, note) in [
         (ignored_rules.total_count(), SiteNote::IgnoredRules(ignored_rules)),
@@ -420,11 +424,11 @@ fn report_findings(client: &Client, findings: &SiteFindings) {
         (service_workers.total_count(), SiteNote::ServiceWorkers(service_workers)),
     ] {
         if count > 0 {
-            client.warn_with_remedy(note.advice());
+            client.warn(note);
         }
     }
     if let Some(base_path) = base_path {
-        client.warn_with_remedy(SiteNote::BuiltFor(base_path).advice());
+        client.warn(SiteNote::BuiltFor(base_path));
     }
     let ExternalHosts { loaded, mentioned, unsearched_files, .. } = hosts;
     if loaded.total_count() + mentioned.total_count() + unsearched_files > 0 {
@@ -436,10 +440,13 @@ fn report_findings(client: &Client, findings: &SiteFindings) {
 fn suggest_petition(client: &Client, name: &Name, place: &RecordLocation, record: SiteRecord) {
     let page = quote_page_name(&place.selector);
     let called = if page == "." { "the root page".to_owned() } else { format!("the page {page}") };
-    client.show_note(format!(
-        "nothing was proposed: {name} is in {called}, where you are not a participant\n\
-         For a site of your club, end the name with the club's name, as in www.ourclub\n\
-         If the name is right, ask the participants to publish the stored files:"
-    ));
-    client.suggest_command(&SiteNote::Request { place, record }.to_string());
+    client.show_note(
+        message!(
+            "nothing was proposed: {} is in {called}, where you are not a participant",
+            display_domain(name)
+        )
+        .step("For a site of your club, end the name with the club's name, as in www.ourclub")
+        .step("If the name is right, ask the participants to publish the stored files:"),
+    );
+    client.suggest_command(&SiteNote::Request { place, record }.message().fact);
 }

@@ -1,21 +1,20 @@
 //! Describes the versions of a site, failures, and the notes for a publisher.
 
-use std::fmt;
-
 use djdns_api::{
     features::sites::ListExcerpt,
+    problem::steps::RemedyPlace,
     text::{
         change::diff,
         display_domain,
         plain_text::sanitize,
         shell_word::{quote_page_name, shell_quote},
-        truncate_with_length,
+        steps, truncate_with_length,
     },
 };
 use djdns_base::{
     time::{Timestamp, lasted},
     util::{
-        advice::{Advice, advice, display_advice},
+        message::{Message, Step, message, step, to_message},
         people::DisplayNames,
         plural::{format_count, join_displayed, singular_or_plural, size},
     },
@@ -58,67 +57,77 @@ impl SiteVersion {
     }
 }
 
-impl fmt::Display for SiteActionError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+to_message!(SiteActionError);
+
+impl SiteActionError {
+    pub(crate) fn message(&self) -> Message {
         use SiteActionError::*;
-        let text = match self {
-            Excluded { name, page, owner, by } => format!(
-                "{name} is {}, so it cannot have a site\n\
-                 Choose another name, or first run `djdns delete {} {by} --page {}`",
-                if *by == RecordType::CNAME { "an alias" } else { "a shared service" },
-                shell_quote(owner),
-                quote_page_name(page)
-            ),
-            EmptyFolder { folder, has_left_out } => format!(
-                "{} has no files to publish\n{}To remove a site, run `djdns site unpublish NAME`",
-                folder.display(),
-                if *has_left_out { "Hidden files and links are not published. " } else { "" }
-            ),
-            FalseCopies(copies) => format!(
-                "the folder has compressed copies that differ from their files, so nothing was published\n\
-                 Browsers could get these copies in place of the files:\n{}\n\
-                 Compress the files again, or delete the copies. Rename a file that is not meant as a copy",
-                format_item_lines(copies, &format_false_copy)
-            ),
-            NoSite { name } => {
-                format!("{} has no site\n`djdns site list` shows all sites", display_domain(name))
+        match self {
+            Excluded { name, page, owner, by } => {
+                message!(
+                    "{} is {}, so it cannot have a site",
+                    display_domain(name),
+                    if *by == RecordType::CNAME { "an alias" } else { "a shared service" }
+                )
+                .step(step!(
+                    "Choose another name, or first run "
+                    ["djdns delete {} {by} --page {}", shell_quote(owner), quote_page_name(page)]
+                ))
             }
-            NoVersions { name } => format!(
-                "{} has no site, and no earlier version is kept\n`djdns site list` shows all sites",
-                name.to_host()
-            ),
+            EmptyFolder { folder, has_left_out } => {
+                let fact = message!("{} has no files to publish", folder.display());
+                let remedy = step!("To remove a site, run " ["djdns site unpublish NAME"]);
+                if *has_left_out {
+                    fact.cause("Hidden files and links are not published").step(remedy).joined(". ")
+                } else {
+                    fact.step(remedy)
+                }
+            }
+            FalseCopies(copies) => message!(
+                "the folder has compressed copies that differ from their files, so nothing was published"
+            )
+            .cause("Browsers could get these copies in place of the files:")
+            .cause(format_item_lines(copies, &format_false_copy))
+            .step("Compress the files again, or delete the copies. Rename a file that is not meant as a copy"),
+            NoSite { name } => message!("{} has no site", display_domain(name))
+                .step(step!(["djdns site list"] " shows all sites")),
+            NoVersions { name } => message!("{} has no site, and no earlier version is kept", name.to_host())
+                .step(step!(["djdns site list"] " shows all sites")),
             NoSuchVersion { name, has_id } => {
+                let versions = RemedyPlace::SiteVersions(name.clone());
                 let name = name.to_host();
                 let which = if *has_id { "such" } else { "accepted" };
-                format!(
-                    "{name} has no {which} version\n`djdns site versions {name}` lists the kept versions"
+                message!("{name} has no {which} version").step(
+                    step!(["djdns site versions {name}"] " lists the kept versions").action(versions),
                 )
             }
             VersionMissing { daemon_runs } => {
-                let remedy = if *daemon_runs {
-                    "No machine that is on offers it. A day after a version was replaced, only members get it\n\
-                     Try again when more members' machines are on"
+                let fact = message!("this version is not on this machine");
+                if *daemon_runs {
+                    fact.cause("No machine that is on offers it. A day after a version was replaced, only members get it")
+                        .step("Try again when more members' machines are on")
                 } else {
-                    "To fetch it from other machines, start the daemon with `djdns serve`, and try again"
-                };
-                format!("this version is not on this machine\n{remedy}")
+                    fact.step(
+                        steps::start_daemon_with(
+                            "To fetch it from other machines, start the daemon with ",
+                        )
+                        .and(", and try again"),
+                    )
+                }
             }
-            ArchiveTooLarge => "this machine has too little memory for the archive\n\
-                `djdns site get` copies the files into a folder"
-                .to_owned(),
-        };
-        f.write_str(&text)
+            ArchiveTooLarge => message!("this machine has too little memory for the archive")
+                .step(step!(["djdns site get"] " copies the files into a folder")),
+        }
     }
 }
 
-display_advice!(SiteNote<'_>);
+to_message!(SiteNote<'_>);
 
 impl SiteNote<'_> {
-    pub(crate) fn advice(&self) -> Advice {
+    pub(crate) fn message(&self) -> Message {
         match *self {
-            SiteNote::NoDaemon => {
-                advice!("other nodes can fetch the files only while `djdns serve` runs here")
-            }
+            SiteNote::NoDaemon => message!("other nodes can fetch the files only while the daemon runs here")
+                .step(steps::start_daemon()),
             SiteNote::Request { place, record } => {
                 let page = quote_page_name(&place.selector);
                 let owner = shell_quote(&place.owner);
@@ -128,10 +137,10 @@ impl SiteNote<'_> {
                 command.replace('"', "").into()
             }
             SiteNote::OtherHosts(hosts) => diff::describe_external_hosts(hosts).join("\n").into(),
-            SiteNote::BlockedHosts(hosts) => advice!(
-                "browsers will not load from {}", diff::format_host_list(hosts);
-                "A site can load from other hosts only over https, on port 443"
-            ),
+            SiteNote::BlockedHosts(hosts) => {
+                message!("browsers will not load from {}", diff::format_host_list(hosts))
+                    .cause("A site can load from other hosts only over https, on port 443")
+            }
             SiteNote::IgnoredRules(rules) => {
                 let rule = |IgnoredRule { file, line, text, reason }: &IgnoredRule| {
                     let text = if text.is_empty() { String::new() } else { format!(" ({text})") };
@@ -142,31 +151,43 @@ impl SiteNote<'_> {
                     "rule is not supported, and has",
                     "rules are not supported, and have",
                 );
-                advice!("{} {what} no effect:", rules.total_count(); "{}", format_item_lines(rules, &rule))
+                message!("{} {what} no effect:", rules.total_count())
+                    .cause(format_item_lines(rules, &rule))
             }
             SiteNote::BrokenLinks(links) => {
                 let what = singular_or_plural(links.total_count(), "link leads", "links lead");
-                advice!("{} {what} nowhere:", links.total_count(); "{}", format_item_lines(links, &format_bad_link))
+                message!("{} {what} nowhere:", links.total_count())
+                    .cause(format_item_lines(links, &format_bad_link))
             }
-            SiteNote::WrongCaseLinks(links) => advice!(
-                "{} {} only where case is ignored, and not in the published site:",
-                links.total_count(), singular_or_plural(links.total_count(), "link works", "links work");
-                "{}", format_item_lines(links, &format_bad_link)
-            ),
-            SiteNote::BuiltFor(BasePath { path, rule }) => advice!(
-                "this site was built for the base path {path}, so its links miss their files";
-                "Build it for /, or put this line at the top of a file `_redirects` in the folder:\n  {rule}"
-            ),
-            SiteNote::ServiceWorkers(files) => advice!(
-                "{} {} a service worker, which the gateway refuses:",
-                files.total_count(), singular_or_plural(files.total_count(), "file registers", "files register");
-                "{}\nA worker would outlast the vote that replaces the site. The site gets no offline mode and no push messages",
-                format_item_lines(files, &|file: &String| truncate_with_length(file.clone(), PATH_CHARS_MAX))
-            ),
-            SiteNote::Misnamed(MisnamedFile { file, meant }) => advice!(
-                "the rules in {file} have no effect, because of the file's name";
-                "Rename it to `{meant}`"
-            ),
+            SiteNote::WrongCaseLinks(links) => {
+                message!(
+                    "{} {} only where case is ignored, and not in the published site:",
+                    links.total_count(),
+                    singular_or_plural(links.total_count(), "link works", "links work")
+                )
+                .cause(format_item_lines(links, &format_bad_link))
+            }
+            SiteNote::BuiltFor(BasePath { path, rule }) => {
+                message!("this site was built for the base path {path}, so its links miss their files")
+                    .step(format!(
+                        "Build it for /, or put this line at the top of a file `_redirects` in the folder:\n  {rule}"
+                    ))
+            }
+            SiteNote::ServiceWorkers(files) => {
+                message!(
+                    "{} {} a service worker, which the gateway refuses:",
+                    files.total_count(),
+                    singular_or_plural(files.total_count(), "file registers", "files register")
+                )
+                .cause(format_item_lines(files, &|file: &String| {
+                    truncate_with_length(file.clone(), PATH_CHARS_MAX)
+                }))
+                .cause("A worker would outlast the vote that replaces the site. The site gets no offline mode and no push messages")
+            }
+            SiteNote::Misnamed(MisnamedFile { file, meant }) => {
+                message!("the rules in {file} have no effect, because of the file's name")
+                    .step(format!("Rename it to `{meant}`"))
+            }
         }
     }
 }
@@ -195,14 +216,18 @@ fn format_item_lines<T>(all: &ListExcerpt<T>, describe: &dyn Fn(&T) -> String) -
 }
 
 /// What a publisher can do if her folder has files that may be secret.
-pub(crate) const EXPOSED_FILES_REMEDY: &str = "Move such files out of the folder\n\
-    If a file is meant to be public, name it with `djdns site publish --allow-secret FILE`";
+pub(crate) fn add_exposure_steps(refusal: Message) -> Message {
+    refusal.step("Move such files out of the folder").step(step!(
+        "If a file is meant to be public, name it with "["djdns site publish --allow-secret FILE"]
+    ))
+}
 
 /// What a publisher can do if her folder undoes another member's work.
-pub(crate) fn older_folder_remedy(name: &Name) -> String {
-    format!(
-        "If the folder is an older copy, get the served files with `djdns site get {} FOLDER`\n\
-         Then make your change there, and publish that folder",
-        shell_quote(name.to_host())
+pub(crate) fn older_folder_remedy(name: &Name) -> Step {
+    step!(
+        "If the folder is an older copy, get the served files with "
+        ["djdns site get {} FOLDER", shell_quote(name.to_host())]
+        "\nThen make your change there, and publish that folder"
     )
+    .action(RemedyPlace::SiteVersions(name.clone()))
 }

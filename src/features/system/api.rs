@@ -9,6 +9,7 @@ use djdns_api::{
     error::client::ClientError,
     features::system::{ContainerEngine, CutOffNetworks},
 };
+use djdns_base::util::message::Message;
 use djdns_os::platform::Platform;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -293,8 +294,8 @@ pub(crate) enum SystemError {
     ServiceAsRoot,
     OtherSetup { platform: Platform, data_dir: String, config: String },
     RecordDamaged { platform: Platform, path: PathBuf },
-    EnableFailed { platform: Platform, cause: String, roll_back: RollbackOutcome },
-    DisableFailed { platform: Platform, cause: String },
+    EnableFailed { platform: Platform, cause: Message, roll_back: RollbackOutcome },
+    DisableFailed { platform: Platform, cause: Message },
     ServedByService(Platform),
 
     // https.
@@ -316,7 +317,7 @@ pub(crate) enum RollbackOutcome {
     DaemonStopped,
     /// The service is as before, and does not answer.
     StillDown,
-    Failed(String),
+    Failed(Message),
 }
 
 impl From<SystemError> for ClientError {

@@ -9,9 +9,11 @@ use std::{
 use crate::api::SystemStatus;
 use clap::{Args, Subcommand, ValueEnum, builder::BoolishValueParser};
 use djdns_api::text::features::gateway::https_command;
-use djdns_base::{time, util::plural::join_displayed};
-use djdns_cli::json::contract::prints;
-use djdns_cli::{args, context::CommandContext, output};
+use djdns_base::{
+    time,
+    util::{message::step, plural::join_displayed},
+};
+use djdns_cli::{args, context::CommandContext, json::contract::prints, output};
 use djdns_client::{
     ClientError, QuestionKind, Result, local_time, options::SystemOptions, session::read_env_var,
 };
@@ -500,10 +502,10 @@ fn offer_https(context: &mut CommandContext, options: &SystemOptions) -> Result<
             let https = HttpsOptions { labels: vec![name], address: None };
             print_change(system_https(context, &https, options))?;
         } else {
-            let command = https_command(&label);
-            context.show_note(format!(
-                "note: for programs to find sites and services below `{label}`, run {command}"
-            ));
+            context.show_note(
+                step!("note: for programs to find sites and services below `{label}`, run ")
+                    .and(https_command(&label)),
+            );
         }
     }
     Ok(())

@@ -34,6 +34,7 @@ mod writer;
 
 use apply::{ApplyOutcome, ResumeAction};
 use djdns_api::{error::restart::RestartError, text::problem::summarize_health};
+use djdns_base::util::message::{Message, message};
 use djdns_client::{
     error::{ClientError, Result},
     interactive_command,
@@ -83,7 +84,9 @@ impl NameserverOptions {
         }
         if self.all && platform(options) != Platform::Linux {
             return Err(ClientError::invalid(
-                "--all works only on Linux. This system sends only page names to djdns",
+                message!("--all works only on Linux")
+                    .cause("This system sends only page names to djdns")
+                    .joined(". "),
             ));
         }
         Ok(())
@@ -205,7 +208,7 @@ pub fn system_status(client: &Client, options: &SystemOptions) -> Result<SystemS
         }
         None => {}
     }
-    status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_string()));
+    status.advice.extend(firefox::diagnose_policy_file(&root).map(|advice| advice.to_text()));
     https::add_https_status(&mut status, &root)?;
     Ok(status)
 }
@@ -241,7 +244,7 @@ pub fn system_enable(
             && !root.exists(record::RECORD_FILE)
             && let Some(problem) = other_server::port_53_taken_problem(&root, daemon, &served)
         {
-            return Err(ClientError::refused(problem));
+            return Err(ClientError::refused(problem.message()));
         }
         check_daemon_has_dns_port(nameserver, &desired, &daemon.greeting.dns, options)?;
     }
@@ -329,7 +332,7 @@ fn disable_on_linux(
     let done = apply::disable(&root, options.force, &mut make_command_runner(client, &root))?;
     let https = turn_https_off(client, &root, &[], options);
     if let Err(error) = firefox::disable(&root) {
-        client.warn(format!("the policies of Firefox were not restored\n{error}"));
+        client.warn(message!("the policies of Firefox were not restored").then(error.message()));
     }
     report_outcome(client, &done)?;
     Ok(SystemChange::Disabled { already: done.already && !had_service, https: https? })
@@ -665,11 +668,10 @@ fn report_outcome(client: &Client, done: &ApplyOutcome) -> Result<()> {
         client.show_hint(note);
     }
     if !done.failed.is_empty() {
-        return Err(ClientError::refused(format!(
-            "the files were changed, but a later step failed\n\
-                 {}",
-            done.failed.join("\n")
-        )));
+        return Err(ClientError::refused(
+            message!("the files were changed, but a later step failed")
+                .cause(done.failed.join("\n")),
+        ));
     }
     Ok(())
 }
@@ -687,7 +689,7 @@ impl SystemPlan {
             files: plan.files.iter().map(SystemPlan::to_planned_file).collect(),
             commands,
             steps: Vec::new(),
-            notes: plan.notes.iter().cloned().chain(skipped).collect(),
+            notes: plan.notes.iter().map(Message::to_text).chain(skipped).collect(),
             obstacle: None,
         }
     }

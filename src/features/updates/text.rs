@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use djdns_api::text::shell_word::shell_quote;
+use djdns_api::text::{display_domain, shell_word::shell_quote};
+use djdns_base::util::message::{Message, message, step, to_message};
 
 use super::{UpdateRefusal, UpdateRejection, api::SecretError, limits::CREDENTIALS_MAX};
 
@@ -86,25 +87,35 @@ impl Display for UpdateRejection {
     }
 }
 
-impl Display for SecretError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(&match self {
-            SecretError::NotClaimed { name } => format!(
-                "this machine has not claimed {name}\n\
-                 Other names change only by vote. Claim the name first: `djdns name claim {}`",
-                shell_quote(name)
-            ),
-            SecretError::TooMany => format!(
-                "this node has {CREDENTIALS_MAX} secrets, which is the limit\n\
-                 `djdns name secrets` lists them, and `djdns name revoke ID` removes a secret"
-            ),
-            SecretError::Unknown { id } => {
-                format!("there is no secret with the id `{id}`\n`djdns name secrets` lists the ids")
+to_message!(SecretError);
+
+impl SecretError {
+    pub(crate) fn message(&self) -> Message {
+        match self {
+            SecretError::NotClaimed { name } => {
+                message!("this machine has not claimed {}", display_domain(name))
+                    .cause("Other names change only by vote")
+                    .step(
+                        step!("Claim the name first: " ["djdns name claim {}", shell_quote(name)]),
+                    )
+                    .joined(". ")
             }
+            SecretError::TooMany => {
+                message!("this node has {CREDENTIALS_MAX} secrets, which is the limit").step(step!(
+                    ["djdns name secrets"]
+                    " lists them, and "
+                    ["djdns name revoke ID"]
+                    " removes a secret"
+                ))
+            }
+            SecretError::Unknown { id } => message!("there is no secret with the id `{id}`")
+                .step(step!(["djdns name secrets"] " lists the ids")),
             SecretError::FileDamaged => {
-                "the file `update-secrets` is damaged, so all dynamic updates are refused\n\
-                 Take the file from a backup that was made with `--keys`. Or remove it, and run `djdns name secret` again".into()
+                message!("the file `update-secrets` is damaged, so all dynamic updates are refused")
+                    .step(step!("Take the file from a backup that was made with "["--keys"]))
+                    .step(step!("Or remove it, and run " ["djdns name secret"] " again"))
+                    .joined(". ")
             }
-        })
+        }
     }
 }

@@ -45,7 +45,7 @@ fn an_old_invitation_is_to_be_replaced() {
     ann.end();
     let said = remarks(&Node::start(&[]), &["join", &line, "--replace"]);
     assert!(said.contains("a new line from `djdns invite org`"), "{said}");
-    assert!(said.contains("org. also exists in the public DNS"), "{said}");
+    assert!(said.contains("org also exists in the public DNS"), "{said}");
 }
 
 /// T2 refuses: an invitation to a public or special name without consent.

@@ -80,7 +80,7 @@ class Alone(lab.Test):
         self.assertIn("djdns delete alias CNAME --page solo", self.refusal(folder, "alias.solo"))
         self.assertIn("the NS record at away.solo hides it", self.refusal(folder, "www.away.solo"))
         said = self.eve.execute("djdns", "site", "publish", folder, "both.solo").stderr
-        self.assertIn("the addresses of both.solo. stay", said)
+        self.assertIn("the addresses of both.solo stay", said)
         self.assertIn("has no index.html", said)
         self.assertIn("192.0.2.80", self.eve.run("resolve", "both.solo"))
         self.assertEqual(self.get("both", "page.html").text, "hi")
@@ -156,7 +156,7 @@ class Alone(lab.Test):
 
     def test_a_backup_has_the_sites_that_were_published_here(self):
         said = self.eve.execute("djdns", "site", "publish", folder_of(self.eve, version(3)), "saved.solo").stderr
-        self.assertIn("only while `djdns serve` runs", said)
+        self.assertIn("only while the daemon runs", said)
         self.eve.run("backup", "--no-keys", self.eve.folder / "backup")
         shutil.rmtree(parts_of(self.eve).parent)
         self.eve.run("restore", self.eve.folder / "backup")

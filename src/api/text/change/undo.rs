@@ -3,7 +3,10 @@
 use djdns_base::{
     id::Id,
     key::{PublicKey, RawKey},
-    util::people::DisplayNames,
+    util::{
+        message::{Message, Step, message, step},
+        people::DisplayNames,
+    },
 };
 use djdns_governance::operation::RosterChange;
 use djdns_page::genesis::Parameters;
@@ -25,18 +28,18 @@ impl AppliedChanges {
     }
 
     /// For each operation that a change of names cannot undo, a sentence with the command that undoes it.
-    pub fn obstacles(&self, people: &DisplayNames) -> Vec<String> {
+    pub fn obstacles(&self, people: &DisplayNames) -> Vec<Message> {
         let sentence = |(id, why): &(Id, IrreversibleReason)| match why {
-            IrreversibleReason::NotNames(subject, previous) => format!(
-                "{} ({}) cannot be undone by a name change\nRun {}",
+            IrreversibleReason::NotNames(subject, previous) => message!(
+                "{} ({}) cannot be undone by a name change",
                 id.short(),
-                subject.named(people),
-                format_undo_command(&shell_quote(&self.page), subject, previous)
-            ),
+                subject.named(people)
+            )
+            .step(step!("Run ").and(build_undo_step(&shell_quote(&self.page), subject, previous))),
             IrreversibleReason::RecordsNotStored(owner) => {
                 let page = self.page.clone();
                 let owner = owner.to_string();
-                ProposalError::RecordsNotStored { page, owner, operation: *id }.message().to_text()
+                ProposalError::RecordsNotStored { page, owner, operation: *id }.message()
             }
         };
         self.others.iter().map(sentence).collect()
@@ -44,45 +47,41 @@ impl AppliedChanges {
 }
 
 /// The command that undoes a change of participants, parameters or a subpage's owner.
-fn format_undo_command(
-    page: &str,
-    subject: &OperationSubject,
-    previous: &PreviousValues,
-) -> String {
+fn build_undo_step(page: &str, subject: &OperationSubject, previous: &PreviousValues) -> Step {
     let word = |key: RawKey| PublicKey::admit(key).map_or(String::new(), |key| key.to_string());
     let with_power = |key: RawKey| {
         let power = previous.power.map_or_else(|| "POWER".to_owned(), |power| power.to_string());
         format!("{}={power}", word(key))
     };
-    let agreement = format!("CODE is what `djdns page accept {page}` prints for that key");
+    let agreement = step!("CODE is what " ["djdns page accept {page}"] " prints for that key");
     let change = match subject {
         // `propose revert` undoes every other change of an entry.
         OperationSubject::Entry { owner, .. } => {
-            return format!("`djdns propose {page} unlink {}`", shell_quote(owner));
+            return step!(["djdns propose {page} unlink {}", shell_quote(owner)]);
         }
         OperationSubject::Link { owner, page: new } => {
             let old = previous.link.map_or_else(|| "PAGE-ID".to_owned(), |old| old.to_string());
             let verb = if new.is_none() { "link" } else { "relink" };
-            return format!("`djdns propose {page} {verb} {} {old}`", shell_quote(owner));
+            return step!(["djdns propose {page} {verb} {} {old}", shell_quote(owner)]);
         }
         OperationSubject::Roster(change) => &**change,
     };
     match change {
-        RosterChange::Add(new) => {
-            format!("`djdns propose {page} participant remove {}`", word(new.key))
+        RosterChange::Add(new) => step!(["djdns propose {page} participant remove {}", word(new.key)]),
+        RosterChange::Remove(key) => {
+            step!(
+                ["djdns propose {page} participant add {} --acceptance CODE", with_power(*key)] ". "
+            ).and(agreement)
         }
-        RosterChange::Remove(key) => format!(
-            "`djdns propose {page} participant add {} --acceptance CODE`. {agreement}",
-            with_power(*key)
-        ),
         RosterChange::SetPower(set) => {
-            format!("`djdns propose {page} participant power {}`", with_power(set.key))
+            step!(["djdns propose {page} participant power {}", with_power(set.key)])
         }
-        RosterChange::Replace(set) => format!(
-            "`djdns propose {page} participant replace {} {} --acceptance CODE`. {agreement}",
-            word(set.new),
-            word(set.old)
-        ),
+        RosterChange::Replace(set) => {
+            step!(
+                ["djdns propose {page} participant replace {} {} --acceptance CODE", word(set.new), word(set.old)]
+                ". "
+            ).and(agreement)
+        }
         RosterChange::SetParameters(new) => {
             let old = previous.parameters.as_ref().map(Parameters::rows);
             let rows = old.into_iter().flatten().zip(new.rows());
@@ -90,7 +89,7 @@ fn format_undo_command(
             let values: Vec<String> =
                 changed.map(|((name, value), _)| format!("{name}={value}")).collect();
             let values = if values.is_empty() { "NAME=VALUE".to_owned() } else { values.join(" ") };
-            format!("`djdns propose {page} params {values}`")
+            step!(["djdns propose {page} params {values}"])
         }
     }
 }
@@ -115,7 +114,7 @@ mod tests {
             };
             let previous = if is_known { known } else { PreviousValues::default() };
             assert_eq!(
-                format_undo_command("ct.", &subject, &previous),
+                build_undo_step("ct.", &subject, &previous).to_text(),
                 format!("`djdns propose ct. {expect}`")
             );
         };

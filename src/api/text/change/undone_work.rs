@@ -2,7 +2,11 @@
 
 use djdns_base::{
     key::PublicKey,
-    util::{plural::singular_or_plural, sort::CompactSort},
+    util::{
+        message::{Step, step},
+        plural::singular_or_plural,
+        sort::CompactSort,
+    },
 };
 use djdns_page::name::Name;
 
@@ -64,10 +68,11 @@ pub fn describe_by_author(page: &Name, undone: &[UndoneWork]) -> Vec<RichText> {
 }
 
 /// What the author of a zone file can do about undone work.
-pub fn zone_file_remedy(page: &str) -> String {
-    format!(
-        "If the file is an older copy, add that work to it. `djdns page export {}` prints the served records",
-        quote_page_name(page)
+pub fn zone_file_remedy(page: &str) -> Step {
+    step!(
+        "If the file is an older copy, add that work to it. "
+        ["djdns page export {}", quote_page_name(page)]
+        " prints the served records"
     )
 }
 

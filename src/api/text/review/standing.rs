@@ -8,7 +8,7 @@ use djdns_base::{
     id::Id,
     time::{Timestamp, lasted, left},
     util::{
-        advice::Advice,
+        message::{Message, message, step},
         people::DisplayNames,
         plural::{format_count, join_displayed, singular_or_plural},
     },
@@ -27,6 +27,7 @@ use crate::{
         display_domain,
         sentence::{ReaderContext, words},
         shell_word::{quote_page_name, shell_quote},
+        steps,
     },
     vote::VoteCaution,
 };
@@ -62,38 +63,42 @@ pub const WOULD_SPLIT_BATCH_LABEL: &str =
     "is no longer offered, because a batch has changed the same name";
 
 /// The warning about a target of a vote.
-pub fn describe_vote_caution(caution: VoteCaution, page: &str) -> String {
+pub fn describe_vote_caution(caution: VoteCaution, page: &str) -> Message {
     let target = caution.target().short();
     let page = quote_page_name(page);
     match caution {
-        VoteCaution::Part { batch, .. } => format!(
-            "{target} is only one of the changes of the batch {0}\n\
-             To vote on all of them, use the id of the batch: `djdns vote {page} {0}`",
-            batch.short()
-        ),
-        VoteCaution::Corrected { later, .. } => format!(
-            "the author has corrected {target}, so your vote covers only a part of the later batch\n\
-             To read it: `djdns proposals {page} --batch {}`",
-            later.short()
-        ),
-        VoteCaution::Remainder { changes, .. } => format!(
-            "your vote covers only {} of {target}, because its other changes were withdrawn or have failed\n\
-             Its author can propose the missing changes again",
-            format_count(changes, "change")
-        ),
-        VoteCaution::Incomplete(_) => format!(
-            "{target} got no vote, because one of its changes was withdrawn or has failed\n\
-             Only a part of the batch would take effect. Its author can propose it again"
-        ),
-        VoteCaution::WouldSplit(_) => format!(
-            "{target} got no vote, because a batch has changed the same name\n\
-             Only a part of that batch would stay in effect. The author of {target} can propose it again"
-        ),
-        VoteCaution::Conflict { rival, .. } => format!(
-            "{target} got no vote, because it conflicts with {}, which you have approved\n\
-             A vote for both could apply a part of each",
-            rival.short()
-        ),
+        VoteCaution::Part { batch, .. } => {
+            message!("{target} is only one of the changes of the batch {}", batch.short())
+                .step(step!(
+                    "To vote on all of them, use the id of the batch: "
+                    ["djdns vote {page} {}", batch.short()]
+                ))
+        }
+        VoteCaution::Corrected { later, .. } => {
+            message!("the author has corrected {target}, so your vote covers only a part of the later batch")
+                .step(step!("To read it: " ["djdns proposals {page} --batch {}", later.short()]))
+        }
+        VoteCaution::Remainder { changes, .. } => {
+            message!(
+                "your vote covers only {} of {target}, because its other changes were withdrawn or have failed",
+                format_count(changes, "change")
+            )
+            .cause("Its author can propose the missing changes again")
+        }
+        VoteCaution::Incomplete(_) => {
+            message!("{target} got no vote, because one of its changes was withdrawn or has failed")
+                .cause("Only a part of the batch would take effect. Its author can propose it again")
+        }
+        VoteCaution::WouldSplit(_) => {
+            message!("{target} got no vote, because a batch has changed the same name")
+                .cause(format!(
+                    "Only a part of that batch would stay in effect. The author of {target} can propose it again"
+                ))
+        }
+        VoteCaution::Conflict { rival, .. } => {
+            message!("{target} got no vote, because it conflicts with {}, which you have approved", rival.short())
+                .cause("A vote for both could apply a part of each")
+        }
     }
 }
 
@@ -109,14 +114,16 @@ pub fn describe_replaced_batch_vote(batch: Id, later: Id) -> String {
 }
 
 /// The warning for an author whose vote on a batch that she has corrected is not cast.
-pub fn warn_already_withdrawn(batch: Id, later: Id, page: &str) -> String {
-    format!(
-        "nothing has changed, because your correction {0} has replaced {1}\n\
-         To take the correction back: `djdns vote {2} {0} --withdraw`",
+pub fn warn_already_withdrawn(batch: Id, later: Id, page: &str) -> Message {
+    message!(
+        "nothing has changed, because your correction {} has replaced {}",
         later.short(),
-        batch.short(),
-        quote_page_name(page)
+        batch.short()
     )
+    .step(step!(
+        "To take the correction back: "
+        ["djdns vote {} {} --withdraw", quote_page_name(page), later.short()]
+    ))
 }
 
 /// The warning about an approval of a proposal that its author has taken back.
@@ -141,13 +148,14 @@ pub fn warn_of_withdrawn_proposal(
 }
 
 /// The error of a vote that comes too late, with what the voter can still do.
-pub fn closed(id: Id, ending: ProposalState, page: &str, choice: Choice, reason: &str) -> String {
+pub fn closed(id: Id, ending: ProposalState, page: &str, choice: Choice, reason: &str) -> Message {
     let id = id.short();
     if ending == ProposalState::Unknown {
-        return format!("the proposal {id} is closed");
+        return message!("the proposal {id} is closed");
     }
 
-    let fact = format!("the proposal {id} is closed: it {}", describe_proposal_state(ending, None));
+    let fact =
+        message!("the proposal {id} is closed: it {}", describe_proposal_state(ending, None));
     match (ending == ProposalState::Sealed, choice == Choice::Approve) {
         (true, true) => fact,
         (true, false) => {
@@ -155,10 +163,10 @@ pub fn closed(id: Id, ending: ProposalState, page: &str, choice: Choice, reason:
             if !reason.is_empty() {
                 command += &format!(" --reason {}", shell_quote(reason));
             }
-            format!("{fact}\nTo propose to undo it: `{command}`")
+            fact.step(step!("To propose to undo it: "["{command}"]))
         }
-        (false, true) => format!("{fact}\nIts author can propose it again with `djdns retry`"),
-        (false, false) => format!("{fact}\nIt has not taken effect, so there is nothing to undo"),
+        (false, true) => fact.step(step!("Its author can propose it again with "["djdns retry"])),
+        (false, false) => fact.cause("It has not taken effect, so there is nothing to undo"),
     }
 }
 
@@ -223,40 +231,35 @@ impl NextSealStatus {
     }
 
     /// Why this node holds the seal back.
-    pub fn held_back(&self, people: &DisplayNames) -> Option<Advice> {
-        Some(self.delay.as_ref()?.advice(people))
+    pub fn held_back(&self, people: &DisplayNames) -> Option<Message> {
+        Some(self.delay.as_ref()?.message(people))
     }
 
     /// Why no seal is possible.
-    pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Advice> {
+    pub fn blocked(&self, reader: ReaderContext<'_>) -> Option<Message> {
         Some(describe_obstacle(self.obstacle.as_ref()?, reader))
     }
 }
 
-pub fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Advice {
-    build_obstacle_advice("", obstacle, reader)
+pub fn describe_obstacle(obstacle: &QuorumObstacle, reader: ReaderContext<'_>) -> Message {
+    build_obstacle_message("", obstacle, reader)
 }
 
-pub fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderContext<'_>) -> Advice {
+pub fn describe_quorum_warning(warning: &QuorumWarning, reader: ReaderContext<'_>) -> Message {
     match warning {
         QuorumWarning::Obstacle(obstacle) => {
-            build_obstacle_advice("after this change, ", obstacle, reader)
+            build_obstacle_message("after this change, ", obstacle, reader)
         }
-        QuorumWarning::AllNeeded { page, participants } => Advice::new(
-            format!(
-                "after this change, the machines of all {participants} members are needed to make changes of {} final",
-                display_domain(page)
-            ),
-            "They need not be on together: `djdns status` says whose turn it is".to_owned(),
-        ),
+        QuorumWarning::AllNeeded { page, participants } => message!("after this change, the machines of all {participants} members are needed to make changes of {} final",
+                display_domain(page)).step(steps::see_whose_turn("They")),
     }
 }
 
-fn build_obstacle_advice(
+fn build_obstacle_message(
     when: &str,
     obstacle: &QuorumObstacle,
     reader: ReaderContext<'_>,
-) -> Advice {
+) -> Message {
     let QuorumObstacle { page, shortfall, moved, lost, stranded, unnamed, .. } = obstacle;
     let host = format!("djdns host {}", quote_page_name(page));
     let names = |them| format_participants(them, reader);
@@ -265,46 +268,42 @@ fn build_obstacle_advice(
         "{when}changes of {} cannot become final until the machines of {needed} can sign",
         display_domain(page)
     );
-    let mut lines = Vec::new();
+    let take_over = step!(["{host} --old-node-lost"]);
+    let mut message = Message::new(fact);
     if moved.count > 0 {
-        lines.push(format!(
-            "Start the machine that still signs for {}. If it is lost for good, run `{host} --old-node-lost` here",
-            names(moved)
-        ));
+        message = message
+            .step(format!("Start the machine that still signs for {}", names(moved)))
+            .step(step!("If it is lost for good, run ").and(take_over.clone()).and(" here"))
+            .joined(". ");
     }
     if lost.count > 0 {
-        lines.push(format!(
-            "Start the {} of {}",
-            singular_or_plural(lost.count, "machine", "machines"),
-            names(lost)
-        ));
-        lines.push(format!("If a machine is lost for good, its member runs `{host} --old-node-lost` on another machine"));
-    }
-    if stranded.count > 0 {
-        lines.push(format!(
-            "The machine that signs for {0} was not seen for a week. If it is lost for good, {0} can run `{host} --old-node-lost`",
-            names(stranded)
-        ));
-    }
-    if lost.count > 0 && obstacle.can_remove_lost {
-        lines.push(
-            "Once enough other machines can sign, a member who is gone can also be removed"
-                .to_owned(),
+        let machines = singular_or_plural(lost.count, "machine", "machines");
+        message = message.step(format!("Start the {machines} of {}", names(lost))).step(
+            step!("If a machine is lost for good, its member runs ")
+                .and(take_over.clone())
+                .and(" on another machine"),
         );
     }
-    if unnamed.count > 0 {
-        let after = if obstacle.newcomers > 0 {
-            ". djdns does that for a new member after the admission"
-        } else {
-            ""
-        };
-        lines.push(format!(
-            "{} still {} to run `{host}`{after}",
-            names(unnamed),
-            singular_or_plural(unnamed.count, "has", "have")
-        ));
+    if stranded.count > 0 {
+        let lenders = names(stranded);
+        message = message
+            .cause(format!("The machine that signs for {lenders} was not seen for a week"))
+            .step(step!("If it is lost for good, {lenders} can run ").and(take_over))
+            .joined(". ");
     }
-    Advice::new(fact, lines.join("\n"))
+    if lost.count > 0 && obstacle.can_remove_lost {
+        message = message
+            .step("Once enough other machines can sign, a member who is gone can also be removed");
+    }
+    if unnamed.count > 0 {
+        let have = singular_or_plural(unnamed.count, "has", "have");
+        message = message.step(step!(("{} still {have} to run ", names(unnamed))["{host}"]));
+    }
+    if unnamed.count > 0 && obstacle.newcomers > 0 {
+        message =
+            message.cause("djdns does that for a new member after the admission").joined(". ");
+    }
+    message
 }
 
 fn format_participants(
@@ -344,11 +343,13 @@ mod tests {
             newcomers: 0,
             can_remove_lost: false,
         };
-        let advice = describe_obstacle(&stuck, ReaderContext::new(&people));
+        let message = describe_obstacle(&stuck, ReaderContext::new(&people));
         assert_eq!(
-            advice.fact,
+            message.fact,
             "changes of ourclub cannot become final until the machines of members with 70 % of the votes can sign"
         );
-        assert!(advice.remedy.starts_with("Start the machine of ann (not seen for 8 days)\n"));
+        assert!(
+            message.remedy_text().starts_with("Start the machine of ann (not seen for 8 days)\n")
+        );
     }
 }

@@ -10,6 +10,7 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
+    util::message::message,
 };
 use djdns_governance::owners::{OwnerRecord, direct, owner_record_name};
 use djdns_page::{
@@ -233,7 +234,7 @@ impl Client {
                 }
                 (Ok(_), _) => {}
                 // `status` still lists the grant.
-                (Err(error), _) => self.report_omission(error),
+                (Err(error), _) => self.report_omission(error.message()),
             }
         }
 
@@ -279,8 +280,8 @@ impl Client {
         let old = || {
             pair.old.as_ref().ok_or_else(|| {
                 ClientError::refused(
-                    "your old key is needed, and is not on this machine\n\
-                     Join that page with the recovery code of the old key",
+                    message!("your old key is needed, and is not on this machine")
+                        .step("Join that page with the recovery code of the old key"),
                 )
             })
         };

@@ -6,7 +6,7 @@ use djdns_api::{
     old_key::OldKeyProblem,
     text::{display_domain, plain_text::sanitize, spelling::to_unicode_name},
 };
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::machines::is_same_name;
 use djdns_page::{codec, name::Name};
 
@@ -323,10 +323,10 @@ impl RetiredKey {
             sanitize(&selectors.collect::<Vec<_>>().join(", "))
         };
         if named.iter().filter(|suspect| suspect.is_listed).count() > 1 {
-            return Err(ClientError::invalid(format!(
-                "several of your machines are called {shown}\nChoose one of these keys: {}",
-                choices(&named)
-            )));
+            return Err(ClientError::invalid(
+                message!("several of your machines are called {shown}")
+                    .step(format!("Choose one of these keys: {}", choices(&named))),
+            ));
         }
         if named.is_empty() {
             let all: Vec<&PossiblyStolenItem> = others().collect();
@@ -334,9 +334,9 @@ impl RetiredKey {
                 [] => "No other machine is known here. Leave the option out".to_owned(),
                 _ => format!("Choose among these: {}", choices(&all)),
             };
-            return Err(ClientError::not_found(format!(
-                "none of your other machines or names is called `{shown}`\n{remedy}"
-            )));
+            return Err(ClientError::not_found(
+                message!("none of your other machines or names is called `{shown}`").step(remedy),
+            ));
         }
 
         // An answer about a light copy must not clear a stolen machine that has the page's name.
@@ -403,7 +403,7 @@ pub(super) fn is_revocable_by_proposal(grant: &AccessGrant) -> bool {
 }
 
 fn first_line(error: &ClientError) -> String {
-    error.to_string().lines().next().unwrap_or_default().to_owned()
+    error.message().fact
 }
 
 impl Client {

@@ -4,7 +4,7 @@
 //! the key directory has one line for each choice. A line that outlasts the first presence is a loan that has failed.
 
 use djdns_api::{draft::Draft, seats::SeatProblem, user_files::UserFile};
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::message};
 use djdns_governance::{limits::BASIS_POINTS, presence::Presence};
 use djdns_os::clock;
 
@@ -145,12 +145,16 @@ impl Client {
             Ok(delegate) if delegate != key => delegate,
             Ok(_) => return Ok(None),
             Err(error) => {
-                self.warn(format!("your vote and your seat are not lent: {error}"));
+                self.warn(
+                    message!("your vote and your seat are not lent: ").because(error.message()),
+                );
                 return Ok(None);
             }
         };
         let seat = self.check_seat_loan(page, key, delegate, row.choice.allow_concentration);
-        let seat = seat.inspect_err(|error| self.warn(format!("only your vote is lent: {error}")));
+        let seat = seat.inspect_err(|error| {
+            self.warn(message!("only your vote is lent: ").because(error.message()));
+        });
         Ok(Some(FirstLoan { page: draft.page, delegate, seat: seat.ok() }))
     }
 

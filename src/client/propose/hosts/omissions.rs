@@ -2,47 +2,64 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::util::plural::{join_displayed, singular_or_plural};
+use djdns_base::util::{
+    message::{Message, message},
+    plural::{join_displayed, singular_or_plural},
+};
 
 /// Why a line is left out. Each text has the cause, and then the remedy.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum OmissionReason {
-    #[error(
-        "names from `{0}` are not read\nImport these names from a hosts file, or remove the option"
-    )]
     UnreadOption(&'static str),
-    #[error(
-        "the names of a view are only for some clients\nTo give them to every reader, move them out of the view"
-    )]
     View,
-    #[error(
-        "in this kind of file, a name with `*` is no wildcard\nIf you want a wildcard, add it yourself"
-    )]
     Asterisk,
-    #[error(
-        "djdns cannot give an address to the names of all domains\nName your domain in this line"
-    )]
     AllDomains,
-    #[error(
-        "such an address means another machine for each reader\nGive the name its address in your network"
-    )]
     Unshareable,
-    #[error(
-        "a wildcard has no exceptions, so this name gets its domain's records\nGive the name a record of its own"
-    )]
     Exception,
-    #[error(
-        "without their endings, two names with different records are one name\nRename one of them, or import it into another page"
-    )]
     Collision,
-    #[error(
-        "without their endings, other names of the file are below this domain, and do not get its records\nGive these names the domain's ending"
-    )]
     NarrowedWildcard,
-    #[error(
-        "the target would have no records in the page, or those of another name\nAdd the target first, or correct it"
-    )]
     DeadTarget,
+}
+
+impl OmissionReason {
+    fn message(&self) -> Message {
+        match self {
+            OmissionReason::UnreadOption(text) => message!("names from `{text}` are not read")
+                .step("Import these names from a hosts file, or remove the option"),
+            OmissionReason::View => message!("the names of a view are only for some clients")
+                .step("To give them to every reader, move them out of the view"),
+            OmissionReason::Asterisk => {
+                message!("in this kind of file, a name with `*` is no wildcard")
+                    .step("If you want a wildcard, add it yourself")
+            }
+            OmissionReason::AllDomains => {
+                message!("djdns cannot give an address to the names of all domains")
+                    .step("Name your domain in this line")
+            }
+            OmissionReason::Unshareable => {
+                message!("such an address means another machine for each reader")
+                    .step("Give the name its address in your network")
+            }
+            OmissionReason::Exception => {
+                message!("a wildcard has no exceptions, so this name gets its domain's records")
+                    .step("Give the name a record of its own")
+            }
+            OmissionReason::Collision => {
+                message!("without their endings, two names with different records are one name")
+                    .step("Rename one of them, or import it into another page")
+            }
+            OmissionReason::NarrowedWildcard => {
+                message!(
+                    "without their endings, other names of the file are below this domain, and do not get its records"
+                )
+                .step("Give these names the domain's ending")
+            }
+            OmissionReason::DeadTarget => {
+                message!("the target would have no records in the page, or those of another name")
+                    .step("Add the target first, or correct it")
+            }
+        }
+    }
 }
 
 #[derive(Default)]
@@ -59,8 +76,10 @@ impl Omissions {
     }
 
     /// One message for each reason.
-    pub(super) fn describe(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|(reason, lines)| format!("left out {}: {reason}", format_lines(lines)))
+    pub(super) fn describe(&self) -> impl Iterator<Item = Message> {
+        self.0.iter().map(|(reason, lines)| {
+            message!("left out {}: ", format_lines(lines)).because(reason.message())
+        })
     }
 }
 

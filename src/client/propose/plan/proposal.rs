@@ -13,7 +13,10 @@ use std::collections::BTreeSet;
 use djdns_api::{
     control::calls,
     draft::Draft,
-    error::owner::{OwnerError, OwnerNote},
+    error::{
+        action::SlotIncreaseProposal,
+        owner::{OwnerError, OwnerNote},
+    },
     links::NewLink,
     plan::RetainedOperation,
     report::effect::fingerprint,
@@ -22,7 +25,10 @@ use djdns_api::{
 use djdns_base::{
     id::Id,
     key::{PublicKey, SecretKey},
-    util::plural::format_count,
+    util::{
+        message::{message, step},
+        plural::format_count,
+    },
 };
 use djdns_governance::{
     ballot::Choice,
@@ -409,8 +415,8 @@ impl ProposalBuilder<'_> {
                 OwnerError::NoSlotForOwner { name: self.edits[0].owner.clone() }.into()
             }
             SingleOrBatch::Batch => ClientError::refused(
-                "nothing was proposed, because the changes belong together and need more free slots\n\
-                 Run this again when your other proposals are final, or after a vote for more slots",
+                message!("nothing was proposed, because the changes belong together and need more free slots")
+                    .step("Run this again when your other proposals are final, or after a vote for more slots"),
             ),
         })
     }
@@ -671,7 +677,7 @@ pub struct FreeSlots {
     /// The number of changes that fit.
     pub fits: usize,
     /// The command that adds enough slots, if some changes do not fit.
-    pub raise: Option<String>,
+    pub raise: Option<SlotIncreaseProposal>,
 }
 
 impl FreeSlots {
@@ -683,9 +689,8 @@ impl FreeSlots {
         let wanted = max.saturating_sub(draft.slots.len()) + changes + 1;
         let wanted = u32::try_from(wanted).unwrap_or(OPEN_OPERATIONS_MAX);
 
-        let raise = (fits < changes).then(|| {
-            signing::suggest_slot_increase(&plan.page.selector, draft, wanted).to_string()
-        });
+        let raise = (fits < changes)
+            .then(|| signing::suggest_slot_increase(&plan.page.selector, draft, wanted));
         FreeSlots { fits, raise }
     }
 }
@@ -712,11 +717,16 @@ fn warn_of_withdrawal(client: &Client, withdrawn: &[Id], work: &ClassifiedSteps)
 
     let lines: Vec<String> =
         work.new.iter().flat_map(|step| NameChange::from_diff(&step.change).diff).collect();
-    client.warn(format!(
-        "withdrew {} of yours, but the correction is not proposed\nStill to propose: {}",
-        format_count(withdrawn.len(), "open change"),
-        format_first_names(lines.iter().map(String::as_str))
-    ));
+    client.warn(
+        message!(
+            "withdrew {} of yours, but the correction is not proposed",
+            format_count(withdrawn.len(), "open change")
+        )
+        .cause(format!(
+            "Still to propose: {}",
+            format_first_names(lines.iter().map(String::as_str))
+        )),
+    );
 }
 
 /// Reports the first changed records that are proposed.
@@ -729,7 +739,9 @@ fn report_changes(client: &Client, batch: &ProposedBatch) {
 
     let more = lines.count();
     if more > 0 {
-        client.show_note(format!("and {more} more lines; --dry-run shows all"));
+        client.show_note(
+            message!("and {more} more lines").step(step!({"--dry-run"} " shows all")).joined("; "),
+        );
     }
 }
 

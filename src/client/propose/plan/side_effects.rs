@@ -44,7 +44,7 @@ pub(crate) fn find_side_effects<'c>(
 pub(crate) fn report_side_effects(client: &Client, effects: &[SideEffect]) {
     for effect in effects {
         match effect.to_warning() {
-            Some(warning) => client.warn_with_remedy(warning),
+            Some(warning) => client.warn(warning),
             None => client.show_hint(effect.to_text()),
         }
     }

@@ -11,7 +11,7 @@ use djdns_api::text::{
     change::diff::format_rdata, plain_text::sanitize, record_kinds::encode_txt_rdata,
     shell_word::shell_quote, truncate_with_length,
 };
-use djdns_base::util::advice::{Advice, advice};
+use djdns_base::util::message::{Message, message};
 use djdns_page::{entry::Rdata, rdata, rdata::RdataRefusal, record::RecordType};
 
 /// The characters of a text that a warning shows (choice: a line).
@@ -75,21 +75,18 @@ impl TypedText {
     }
 
     /// Says so if readers get another text than the typed one.
-    pub(crate) fn warning(&self) -> Option<Advice> {
+    pub(crate) fn warning(&self) -> Option<Message> {
         let stored = sanitize(&String::from_utf8_lossy(&self.strings.concat()));
         let stored = truncate_with_length(stored, SHOWN_CHARS_MAX);
 
         if self.has_doubtful_escape {
-            return Some(advice!(
-                "an escape has changed the text to `{stored}`";
-                "To keep a backslash, put the text in double quotes, and write the backslash twice"
+            return Some(message!("an escape has changed the text to `{stored}`").step(
+                "To keep a backslash, put the text in double quotes, and write the backslash twice",
             ));
         }
         self.has_lost_brackets.then(|| {
-            advice!(
-                "the text is read as in a zone file, and is stored as `{stored}`";
-                "To keep its quotes, write a backslash before each"
-            )
+            message!("the text is read as in a zone file, and is stored as `{stored}`")
+                .step("To keep its quotes, write a backslash before each")
         })
     }
 
@@ -116,7 +113,7 @@ pub fn join_text_words(rtype: RecordType, words: Vec<String>) -> Vec<String> {
 }
 
 /// Says why a text outside quotes can mean two things, with a spelling for each.
-pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<String> {
+pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<Message> {
     let bytes = argument.as_bytes();
     let is_ambiguous = |at: usize| {
         leading_escape(&bytes[at..]).is_some() && matches!(bytes[at + 1], b'\\' | b'0'..=b'9')
@@ -130,11 +127,11 @@ pub(super) fn explain_ambiguous_escape(argument: &str) -> Option<String> {
     let spell = |text: &[u8]| {
         shell_quote(format_rdata(RecordType::TXT, &encode_txt_rdata(text)).trim_start()).to_string()
     };
-    Some(format!(
-        "the backslashes in this text can mean two things\nTo keep them, write {}\nTo read them as escapes, write {}",
-        spell(bytes),
-        spell(&escaped.strings.concat())
-    ))
+    Some(
+        message!("the backslashes in this text can mean two things")
+            .step(format!("To keep them, write {}", spell(bytes)))
+            .step(format!("To read them as escapes, write {}", spell(&escaped.strings.concat()))),
+    )
 }
 
 /// The data of a text that is all in quotes, as providers print it. `None` for any other text.
@@ -224,7 +221,7 @@ mod tests {
 
     #[test]
     fn a_path_is_refused_with_both_spellings() {
-        let refusal = explain_ambiguous_escape(r"\\nas\2024\photos").unwrap();
+        let refusal = explain_ambiguous_escape(r"\\nas\2024\photos").unwrap().to_text();
         assert!(refusal.contains(r#"keep them, write '"\\\\nas\\2024\\photos"'"#), "{refusal}");
         assert!(refusal.contains(r#"escapes, write '"\\nas\2024\\photos"'"#), "{refusal}");
 

@@ -1,7 +1,7 @@
 //! Actions on the user's key: its recovery code, its replacement, and the return of a member on a new machine.
 
 use djdns_api::text::{
-    display_domain, old_key::OTHER_PAGES_NOTE, recovery::describe_restored_machine,
+    display_domain, old_key::warn_of_other_pages, recovery::describe_restored_machine,
 };
 use djdns_beacon::Invitation;
 use djdns_client::{
@@ -76,7 +76,7 @@ fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
             [] => "You asked to give your names to a new key".to_owned(),
             _ => format!("You proposed to replace your key in {}", clubs.join(", ")),
         };
-        client.show_note(OTHER_PAGES_NOTE);
+        client.show_note(warn_of_other_pages());
         Ok(format!(
             "{begun}.\n\
              Tell the other members in person or by phone that your new key begins with {}.\n\

@@ -1,6 +1,7 @@
 //! Stores the input of a task on the node, and reads results from it.
 
 use djdns_api::control::calls::content::{AppendToFile, BeginFile, FinishFile, ReadContent};
+use djdns_base::util::message::{Step, message, step};
 use djdns_client::{
     Client, ClientError, Result,
     input::{InputLimit, InputSource},
@@ -41,10 +42,11 @@ impl TaskInputSource<'_> {
         match self {
             TaskInputSource::Stream(input) => input.check_size(bytes_read, limit),
             TaskInputSource::Bytes(rest) if bytes_read + rest.len() as u64 <= limit.bytes => Ok(()),
-            TaskInputSource::Bytes(_) => Err(ClientError::refused(format!(
-                "the input is too large\nThe limit for {} is {} bytes.\n{}",
-                limit.of, limit.bytes, limit.remedy
-            ))),
+            TaskInputSource::Bytes(_) => Err(ClientError::refused(
+                message!("the input is too large")
+                    .cause(format!("The limit for {} is {} bytes.", limit.of, limit.bytes))
+                    .step((limit.remedy)()),
+            )),
         }
     }
 }
@@ -65,9 +67,11 @@ pub(super) fn attach_input(
         return Ok(Attachment::Inline(Rdata(part.into())));
     }
     let bytes = fetch_input_limit(client, capability, to)?;
-    let remedy = match bytes {
-        PLAIN_BYTES_MAX => "Split the input into several tasks",
-        _ => "Split the input, or use an agent that was created with a larger --max-size",
+    let remedy: fn() -> Step = match bytes {
+        PLAIN_BYTES_MAX => || step!("Split the input into several tasks"),
+        _ => {
+            || step!("Split the input, or use an agent that was created with a larger " {"--max-size"})
+        }
     };
     let limit = InputLimit { bytes, of: "the input of this task", remedy };
     input.check_size(total, limit)?;

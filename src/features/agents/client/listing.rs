@@ -1,5 +1,6 @@
 //! Proposes the AGENT record by which a page lists an agent (A1).
 
+use djdns_base::util::message::message;
 use djdns_client::{
     Client, ClientError, Proposal, ProposeOptions, Result,
     propose::{entry, plan::EditPlan},
@@ -38,7 +39,9 @@ pub(crate) fn propose_agent_record(
     if plan.needs_request() {
         let strings = [vec![identity.to_string(), beacon], agent.capabilities.clone()].concat();
         client.show_note(
-            "you are not a participant of the page. Ask its participants to list the agent:",
+            message!("you are not a participant of the page")
+                .step("Ask its participants to list the agent:")
+                .joined(". "),
         );
         client.suggest_command(&AgentNote::RequestListing { page, name, strings }.to_string());
         return Ok(None);

@@ -6,7 +6,10 @@ use djdns_api::{
     failure::Failure,
     problem::{InternalProblem, Problem, ProblemKind},
 };
-use djdns_base::key::{PublicKey, RawKey};
+use djdns_base::{
+    key::{PublicKey, RawKey},
+    util::message::{message, step},
+};
 use djdns_config::secret_paths::known_secret_paths;
 use djdns_node::Node;
 use djdns_os::permissions;
@@ -32,9 +35,11 @@ pub(crate) fn check_change(
     let write = change.write.as_deref().unwrap_or_default();
     let only_from = change.only_from.as_deref().unwrap_or_default();
     if read.len() + write.len() > POLICY_PATHS_MAX {
-        return Err(Failure::refused(format!(
-            "an agent can be allowed at most {POLICY_PATHS_MAX} paths. Allow a folder that has several of them"
-        )));
+        return Err(Failure::refused(
+            message!("an agent can be allowed at most {POLICY_PATHS_MAX} paths")
+                .step("Allow a folder that has several of them")
+                .joined(". "),
+        ));
     }
     let ports = change.ports.as_deref().unwrap_or_default();
     if ports.len() > POLICY_PORTS_MAX || ports.contains(&0) {
@@ -43,17 +48,20 @@ pub(crate) fn check_change(
         )));
     }
     if only_from.len() > POLICY_SENDERS_MAX {
-        return Err(Failure::refused(format!(
-            "--only-from takes at most {POLICY_SENDERS_MAX} keys. For a whole page, use `participants`"
-        )));
+        return Err(Failure::refused(
+            message!("--only-from takes at most {POLICY_SENDERS_MAX} keys")
+                .step("For a whole page, use `participants`")
+                .joined(". "),
+        ));
     }
     if only_from.len() > 1 && only_from.contains(&Sender::Anyone) {
         return Err(Failure::refused("`--only-from anyone` cannot be combined with other senders"));
     }
     if !has_page && only_from.contains(&Sender::Participants) {
         return Err(Failure::refused(
-            "`--only-from participants` needs a page, and the agent has none\n\
-             Create the agent with --page, or name the senders by their keys",
+            message!("`--only-from participants` needs a page, and the agent has none").step(
+                step!("Create the agent with " {"--page"} ", or name the senders by their keys"),
+            ),
         ));
     }
     let mut secrets = known_secret_paths(node.data_dir());
@@ -62,17 +70,20 @@ pub(crate) fn check_change(
     for path in read.iter().chain(write) {
         let shown = path.display();
         let Some(real) = path.canonicalize().ok().filter(|_| path.is_absolute()) else {
-            return Err(Failure::refused(format!(
-                "the daemon cannot access {shown}\n\
-                 Check that the daemon's user may open it. The systemd service sees neither /home nor /tmp"
-            )));
+            return Err(Failure::refused(
+                message!("the daemon cannot access {shown}")
+                    .step("Check that the daemon's user may open it")
+                    .cause("The systemd service sees neither /home nor /tmp")
+                    .joined(". "),
+            ));
         };
         if let Some(secret) = secrets.iter().find(|secret| real.starts_with(secret)) {
-            return Err(Failure::refused(format!(
-                "tasks cannot be allowed {shown}\n\
-                 {} has keys or data of djdns. Move the files that the program needs to another folder",
-                secret.display()
-            )));
+            return Err(Failure::refused(
+                message!("tasks cannot be allowed {shown}")
+                    .cause(format!("{} has keys or data of djdns", secret.display()))
+                    .step("Move the files that the program needs to another folder")
+                    .joined(". "),
+            ));
         }
     }
     write.iter().try_for_each(|path| check_writable(path))
@@ -87,11 +98,15 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
     }
     // The root stands for everything that the daemon may write.
     if path.parent().is_some() && !permissions::is_writable(path) {
-        return Err(Failure::refused(format!(
-            "the daemon cannot write {shown}\n\
-             Check that the daemon's user may write it. The package's service also needs the line \
-             ReadWritePaths={shown}: see `sudo systemctl edit djdns`"
-        )));
+        return Err(Failure::refused(
+            message!("the daemon cannot write {shown}")
+                .step("Check that the daemon's user may write it")
+                .step(step!(
+                    "The package's service also needs the line ReadWritePaths={shown}: see "
+                    ["sudo systemctl edit djdns"]
+                ))
+                .joined(". "),
+        ));
     }
     Ok(())
 }
@@ -99,7 +114,7 @@ fn check_writable(path: &Path) -> Result<(), Failure> {
 /// Fails if this machine cannot confine the tasks of an agent with this policy.
 pub(crate) fn check_confinement(policy: &Policy) -> Result<(), Failure> {
     let gap = ConfinementSupport::get().find_gap(policy.has_sockets());
-    gap.map_or(Ok(()), |gap| Err(Failure::refused(gap)))
+    gap.map_or(Ok(()), |gap| Err(Failure::refused(gap.message())))
 }
 
 /// The agents whose tasks do not run, and those that a migration has closed or restricted.

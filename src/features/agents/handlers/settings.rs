@@ -1,6 +1,7 @@
 //! Reports and replaces the settings of an agent, which keeps its key.
 
 use djdns_api::failure::Failure;
+use djdns_base::util::message::message;
 use djdns_daemon::handlers::registry::Handlers;
 use djdns_node::Node;
 
@@ -57,7 +58,9 @@ fn replace_settings(
         let mut agent = find_owned_agent(agents, user, name)?.clone();
         if agent.program.is_some() != program.is_some() {
             return Err(Failure::refused(
-                "an agent cannot gain or lose its program. Create another agent",
+                message!("an agent cannot gain or lose its program")
+                    .step("Create another agent")
+                    .joined(". "),
             ));
         }
         agent.capabilities = capabilities;

@@ -1,6 +1,6 @@
 //! Makes a pass for a member's phone (W7).
 
-use djdns_base::time::Timestamp;
+use djdns_base::{time::Timestamp, util::message::message};
 use djdns_client::{Client, ClientError, Result, SecretText, signing};
 use djdns_os::clock;
 use djdns_page::{
@@ -27,11 +27,12 @@ pub(crate) fn parse_domain(text: &str) -> Result<Name> {
     let host = text.strip_prefix("https://").unwrap_or(text).trim_end_matches(['/', '.']);
     let domain = to_ascii(host).ok().and_then(|host| Name::from_host(&host));
     domain.filter(is_valid_gateway_domain).ok_or_else(|| {
-        ClientError::invalid(format!(
-            "`{}` is not a gateway's domain\n\
-             It is the address of the club's start page, such as club.example. Ask the member who runs the gateway",
-            text.escape_debug()
-        ))
+        ClientError::invalid(
+            message!("`{}` is not a gateway's domain", text.escape_debug())
+                .cause("It is the address of the club's start page, such as club.example")
+                .step("Ask the member who runs the gateway")
+                .joined(". "),
+        )
     })
 }
 

@@ -6,7 +6,10 @@ use std::{
 };
 
 use djdns_api::{features::gateway::GatewayProblem, text::shell_word::quote_page_name};
-use djdns_base::util::plural::format_count;
+use djdns_base::util::{
+    message::{Message, message, step, to_message},
+    plural::format_count,
+};
 use djdns_config::gateway::public::PublicSettings;
 
 use crate::{
@@ -14,17 +17,22 @@ use crate::{
     public::{CERTIFICATE_APPROVAL_PATH, COMPRESS_HEADER},
 };
 
-impl Display for SetupError {
-    fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
+to_message!(SetupError);
+
+impl SetupError {
+    pub(crate) fn message(&self) -> Message {
+        match self {
             SetupError::NotConfigured => {
-                "this machine is not a public gateway\n\
-                 With your own domain and club, run `djdns config set gateway.domain=club.example gateway.pages=ourclub`, and restart the daemon"
+                message!("this machine is not a public gateway").step(step!(
+                    "With your own domain and club, run "
+                    ["djdns config set gateway.domain=club.example gateway.pages=ourclub"]
+                    ", and restart the daemon"
+                ))
             }
-            SetupError::Incomplete => {
-                "the gateway does not work yet\nMend the first step that failed, then run `djdns gateway` again"
-            }
-        })
+            SetupError::Incomplete => message!("the gateway does not work yet").step(
+                step!("Mend the first step that failed, then run " ["djdns gateway"] " again"),
+            ),
+        }
     }
 }
 

@@ -6,7 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use djdns_base::id::{Id, sha256::Hasher};
+use djdns_base::{
+    id::{Id, sha256::Hasher},
+    util::message::message,
+};
 use djdns_cli::{
     context::CommandContext,
     out::{OutputDestination, OutputPlace, is_stdout_path},
@@ -43,7 +46,9 @@ pub(crate) fn run(
     let is_stdout = output.as_deref().is_some_and(is_stdout_path);
     if is_album && is_stdout {
         return Err(ClientError::invalid(
-            "an album cannot be written to standard output. Name a folder",
+            message!("an album cannot be written to standard output")
+                .step("Name a folder")
+                .joined(". "),
         ));
     }
 
@@ -117,11 +122,12 @@ fn destination_in_folder(folder: &Path, track: &Track) -> Result<Destination> {
         return Ok(Destination::Equal(path));
     }
 
-    Err(ClientError::refused(format!(
-        "nothing was written, because the folder has another file with the name of a track\n\
-         Move {} away, or name another folder",
-        path.display()
-    )))
+    Err(ClientError::refused(
+        message!(
+            "nothing was written, because the folder has another file with the name of a track"
+        )
+        .step(format!("Move {} away, or name another folder", path.display())),
+    ))
 }
 
 /// The file that the user has named. Losing other contents needs consent.

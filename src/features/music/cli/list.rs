@@ -1,7 +1,10 @@
 //! `djdns track list`: albums and their tracks.
 
 use djdns_api::text::plain_text::sanitize;
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{message, step},
+};
 use djdns_cli::{
     context::CommandContext,
     output,
@@ -68,7 +71,11 @@ pub(super) fn run(context: &mut CommandContext, page: Option<&str>) -> Result<()
         });
     }
     if report.albums.is_empty() {
-        context.show_note("no page on this machine lists music. To add some: `djdns track add FOLDER --page PAGE`");
+        context.show_note(
+            message!("no page on this machine lists music")
+                .step(step!("To add some: "["djdns track add FOLDER --page PAGE"]))
+                .joined(". "),
+        );
     }
     let mut shown = String::new();
     for album in &report.albums {

@@ -2,10 +2,11 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use djdns_api::text::display_domain;
 use djdns_base::{
     id::Id,
     util::{
-        advice::advice,
+        message::{Message, message, step},
         plural::{format_count, singular_or_plural, size},
     },
 };
@@ -88,7 +89,10 @@ pub fn add_music(
     report_related_albums(client, page, &albums, &changes);
     if changes.albums.is_empty() && changes.equal.is_empty() {
         if changes.including.is_empty() {
-            client.show_note(format!("{} already lists all of this music", listing.name));
+            client.show_note(format!(
+                "{} already lists all of this music",
+                display_domain(&listing.name)
+            ));
         }
         return Ok(None);
     }
@@ -164,11 +168,14 @@ fn report_albums_that_fit(
         ));
     }
     if let Some(raise) = slots.raise {
-        client.show_note(format!(
-            "{fitting} of {} {} in your free slots, and can be proposed now\nTo get more slots: {raise}",
-            format_count(changed.len(), "album"),
-            singular_or_plural(fitting, "fits", "fit"),
-        ));
+        client.show_note(
+            message!(
+                "{fitting} of {} {} in your free slots, and can be proposed now",
+                format_count(changed.len(), "album"),
+                singular_or_plural(fitting, "fits", "fit")
+            )
+            .step(raise.step("To get more slots: ")),
+        );
     }
     let new_bytes = |merged: &MergedAlbum| -> u64 {
         let tracks = merged.album.items.iter().map(|item| &item.track);
@@ -177,11 +184,15 @@ fn report_albums_that_fit(
     let needed: u64 = albums.iter().map(new_bytes).sum();
     let free = listing.free_bytes;
     if free < needed {
-        client.warn_with_remedy(advice!(
-            "the new files need {}, and the storage limit leaves {}: enough for {}",
-            size(needed), size(free), format_count(count_that_fit(albums.iter().map(new_bytes), free), "album");
-            "Unless the files are already stored, raise `max-size` in [content] of the configuration first"
-        ));
+        client.warn(
+            message!(
+                "the new files need {}, and the storage limit leaves {}: enough for {}",
+                size(needed),
+                size(free),
+                format_count(count_that_fit(albums.iter().map(new_bytes), free), "album")
+            )
+            .step("Unless the files are already stored, raise `max-size` in [content] of the configuration first"),
+        );
     }
     Ok(())
 }
@@ -257,8 +268,8 @@ fn confirm_twins(client: &Client, albums: &[MergedAlbum], listed: &[ListedAlbum]
         return Ok(());
     }
 
-    let facts = lines.join("\n")
-        + "\nTo correct a title, open that album under Music, and choose “Correct the title, or remove songs”";
+    let facts = Message::new(lines.join("\n"))
+        .step("To correct a title, open that album under Music, and choose “Correct the title, or remove songs”");
     client.require_consent(&Risk::new(facts, "Add it as a second album?"), false)
 }
 
@@ -289,11 +300,16 @@ fn confirm_replacements(
             lines.push(format!("  {album}{place}: {} -> {}", track(old), track(new)));
         }
     }
+    let mut more = None;
     if !options.dry_run && count > NAMED_REPLACEMENTS_MAX {
         lines.truncate(NAMED_REPLACEMENTS_MAX);
-        lines.push(format!("  and {} more; --dry-run shows all", count - NAMED_REPLACEMENTS_MAX));
+        more = Some(
+            step!(("  and {} more; ", count - NAMED_REPLACEMENTS_MAX) {"--dry-run"} " shows all"),
+        );
     }
-    let text = format!("{} would be replaced:\n{}", format_count(count, "track"), lines.join("\n"));
+    let text = message!("{} would be replaced:", format_count(count, "track"))
+        .cause(lines.join("\n"))
+        .step(more);
     let is_given = options.dry_run || options.yes;
     if is_given {
         client.show_note_of_kind(NoteKind::Result, &text);

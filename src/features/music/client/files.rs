@@ -2,7 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{message, step},
+    sort::CompactSort,
+};
 use djdns_client::{Client, ClientError, Result};
 
 use super::{
@@ -37,26 +40,31 @@ pub(crate) fn find_music_files(client: &Client, paths: &[PathBuf]) -> Result<Vec
     }
     drop(progress);
     for (path, why) in &passed_over {
-        client.warn(format!("{} is left out: {why}. To add it, give its path", path.display()));
+        client.warn(
+            message!("{} is left out: {why}", path.display())
+                .step("To add it, give its path")
+                .joined(". "),
+        );
     }
     left_out.sort_compact();
     for (n, (path, why)) in left_out.iter().enumerate() {
         let is_last = n + 1 == left_out.len();
-        let remedy =
-            if is_last { "\nConvert or move what is left out, and run this again" } else { "" };
-        client.report_omission(format!("{} is left out: {why}{remedy}", path.display()));
+        let remedy = is_last.then(|| step!("Convert or move what is left out, and run this again"));
+        client.report_omission(message!("{} is left out: {why}", path.display()).step(remedy));
     }
     if !errors.is_empty() {
-        return Err(ClientError::refused(format!(
-            "nothing was added, because some files cannot be read. Repair or remove them:\n{}",
-            errors.join("\n")
-        )));
+        return Err(ClientError::refused(
+            message!("nothing was added, because some files cannot be read")
+                .step("Repair or remove them:")
+                .joined(". ")
+                .cause(errors.join("\n")),
+        ));
     }
     if found.is_empty() {
-        return Err(ClientError::not_found(format!(
-            "no supported music files were found\ndjdns reads {}",
-            tags::SUPPORTED_FORMATS_TEXT
-        )));
+        return Err(ClientError::not_found(
+            message!("no supported music files were found")
+                .cause(format!("djdns reads {}", tags::SUPPORTED_FORMATS_TEXT)),
+        ));
     }
     for TaggedFile { path, .. } in found.iter().filter(|file| file.tags.is_damaged) {
         client.warn(format!(

@@ -6,7 +6,7 @@ use djdns_api::{
     content::AddedFile,
     control::calls::content::{CommitImport, ImportFilePart},
 };
-use djdns_base::util::plural::format_exact_byte_size;
+use djdns_base::util::{message::message, plural::format_exact_byte_size};
 use djdns_client::{Client, ClientError, Result};
 use djdns_content::{
     limits::{CONTENT_BYTES_MAX, CONTENT_PIECE_BYTES},
@@ -39,9 +39,9 @@ impl FileImporter {
         if size > CONTENT_BYTES_MAX {
             let path = path.display();
             let most = format_exact_byte_size(CONTENT_BYTES_MAX);
-            return Err(ClientError::refused(format!(
-                "{path} is too large\nThe limit for a track is {most}"
-            )));
+            return Err(ClientError::refused(
+                message!("{path} is too large"; "The limit for a track is {most}"),
+            ));
         }
         self.send_stream(client, &mut file, size, path)
     }

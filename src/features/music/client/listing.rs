@@ -2,7 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    util::{message::message, sort::CompactSort},
+};
 use djdns_client::{
     Client, ClientError, Result,
     pages::export,
@@ -175,9 +179,10 @@ fn replace_music(
 
     if ![music(ratified), music(&entry.before), music(&entry.after)].contains(&music(sets)) {
         let owner = &entry.owner;
-        return Err(ClientError::refused(format!(
-            "nothing was proposed, because `{owner}` has just changed\nAdd the music again"
-        )));
+        return Err(ClientError::refused(
+            message!("nothing was proposed, because `{owner}` has just changed")
+                .step("Add the music again"),
+        ));
     }
 
     sets.retain(|set| !set.rtype.is_music());

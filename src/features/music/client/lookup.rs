@@ -3,7 +3,10 @@
 //! Commands delete and unlist what they find, so a NAME must have the whole title. A part of a title only gives suggestions.
 
 use djdns_api::text::plain_text::sanitize;
-use djdns_base::{id::Id, util::folding::fold};
+use djdns_base::{
+    id::Id,
+    util::{folding::fold, message::message},
+};
 use djdns_client::{ClientError, Result, parse, parse::PREFIX_DIGITS_MIN};
 use unicode_normalization::UnicodeNormalization;
 
@@ -87,19 +90,21 @@ pub(crate) fn find_album_or_track(all: &Catalog, name: &str) -> Result<NameMatch
         if similar.is_empty() {
             return Err(ClientError::not_found(MusicError::UnknownTitle { name: name.to_owned() }));
         }
-        return Err(ClientError::not_found(format!(
-            "{}\nGive a whole title, or the first digits of an id:{}",
-            unknown_title_message(name),
-            format_matches(&similar)
+        return Err(ClientError::not_found(message!("{}", unknown_title_message(name)).step(
+            format!(
+                "Give a whole title, or the first digits of an id:{}",
+                format_matches(&similar)
+            ),
         )));
     };
     // One file may be in several albums.
     let AlbumOrTrack { album, track } = found[0];
     if found.iter().any(|other| other.id() != found[0].id()) {
-        return Err(ClientError::refused(format!(
-            "`{name}` matches several albums or tracks. Give the first digits of an id:{}",
-            format_matches(&found)
-        )));
+        return Err(ClientError::refused(
+            message!("`{name}` matches several albums or tracks")
+                .step(format!("Give the first digits of an id:{}", format_matches(&found)))
+                .joined(". "),
+        ));
     }
     let tracks = track.map_or_else(|| album.tracks.clone(), |track| vec![track.clone()]);
     Ok(NameMatch { album: Album { tracks, ..album.clone() }, is_album: track.is_none() })

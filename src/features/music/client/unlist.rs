@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use djdns_base::util::message::message;
 use djdns_client::{
     Client, ClientError, ProposeOptions, ProposedBatch, Result,
     propose::plan::{EditPlan, NameEdit},
@@ -44,7 +45,9 @@ pub(crate) fn correct_album(
 ) -> Result<ProposedBatch> {
     let selection = find_music(client, name)?;
     if !selection.is_album {
-        return Err(ClientError::refused(format!("`{name}` is a track. Name its album")));
+        return Err(ClientError::refused(
+            message!("`{name}` is a track").step("Name its album").joined(". "),
+        ));
     }
 
     let row = selection.album;

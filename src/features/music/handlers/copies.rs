@@ -101,7 +101,7 @@ pub(super) fn forget_contents(api: Api<'_>, contents: &[Id]) -> Result<ForgetRes
         if let Some(peers) = api.peers() {
             peers.cancel_content(content);
         }
-        store.forget_if_present(content).map_err(Failure::refused)?;
+        store.forget_if_present(content)?;
     }
     api.node.retry_saving(saved)?;
 
@@ -155,7 +155,7 @@ pub(super) fn configure_copies(
     }
     for root in &deleted {
         result.freed += store.by_root(root).map_or(0, |(_, stored)| stored.tree.size());
-        store.drop_copy(root).map_err(Failure::refused)?;
+        store.drop_copy(root)?;
     }
     set_keep_policy(node, &page, Some(Keep { copies, bytes_max }))?;
 

@@ -2,8 +2,8 @@
 
 use clap::Args;
 use djdns_api::text::shell_word::quote_page_name;
-use djdns_cli::json::contract::prints;
-use djdns_cli::{args, context::CommandContext, output};
+use djdns_base::util::message::{Message, message};
+use djdns_cli::{args, context::CommandContext, json::contract::prints, output};
 use djdns_client::{Name, Result};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -44,11 +44,11 @@ impl ForwardCommand {
         }
         context
             .show_note(format!("your programs reach {name} at this address. Press Ctrl-C to stop"));
-        let mut last = String::new();
+        let mut last = Message::default();
         // A web page can cause the same refusal again and again.
-        for failure in forwarding.failures().map(|failure| failure.to_string()) {
+        for failure in forwarding.failures().map(|failure| failure.message()) {
             if failure != last {
-                context.show_note(format!("note: {failure}"));
+                context.show_note(message!("note: ").because(&failure));
             }
             last = failure;
         }

@@ -3,6 +3,7 @@
 use std::fmt::{self, Display, Formatter};
 
 use djdns_api::features::services::visit::ServiceFault;
+use djdns_base::util::message::{Message, message, step};
 use djdns_page::name::Name;
 
 use crate::visit::{ProxyError, Visit};
@@ -12,11 +13,10 @@ pub(crate) const VISITORS_LOOK_LOCAL_WARNING: &str = "with --host or --no-forwar
     for a local user. Make sure that it asks for a password";
 
 /// The record of a share has been proposed, and then the share itself has failed.
-pub(crate) fn describe_name_without_share(name: &Name) -> String {
-    format!(
-        "the name {} is proposed, but nothing is shared under it. Repeat the command once the error below is fixed, or run `djdns undo`",
-        name.to_host()
-    )
+pub(crate) fn describe_name_without_share(name: &Name) -> Message {
+    message!("the name {} is proposed, but nothing is shared under it", name.to_host())
+        .step(step!("Repeat the command once the error below is fixed, or run "["djdns undo"]))
+        .joined(". ")
 }
 
 impl Visit {

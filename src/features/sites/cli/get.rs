@@ -4,11 +4,17 @@ use std::path::PathBuf;
 
 use crate::{api::VersionState, client::get::SiteCopyReport};
 use clap::Args;
-use djdns_api::failure::Failure;
-use djdns_base::util::plural::{format_count, singular_or_plural};
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_cli::json::contract::prints;
-use djdns_cli::{args, context::CommandContext, output, output::sanitize};
+use djdns_api::{failure::Failure, text::steps};
+use djdns_base::{
+    id::Id,
+    key::PublicKey,
+    time::Timestamp,
+    util::{
+        message::{message, step},
+        plural::{format_count, singular_or_plural},
+    },
+};
+use djdns_cli::{args, context::CommandContext, json::contract::prints, output, output::sanitize};
 use djdns_client::{Result, signing::KeyNames};
 use djdns_os::clock;
 use djdns_page::name::Name;
@@ -88,19 +94,21 @@ impl SiteGetCommand {
         ));
         copy.warning_lines().take(SITE_CHANGES_LISTED_MAX).for_each(|line| context.show_note(line));
         if copy.missing.len() + copy.renamed.len() > SITE_CHANGES_LISTED_MAX {
-            context.show_note("and more; --json lists all");
+            context
+                .show_note(message!("and more").step(step!({"--json"} " lists all")).joined("; "));
         }
         if copy.missing.is_empty() {
             return Ok(());
         }
         let remedy = if context.daemon_runs()? {
-            "When more members' machines are on, run the command again with a new folder"
+            step!("When more members' machines are on, run the command again with a new folder")
         } else {
-            "To fetch from other machines, start the daemon with `djdns serve`. Then use a new folder"
+            steps::start_daemon_with("To fetch from other machines, start the daemon with ")
+                .and(". Then use a new folder")
         };
         let count = copy.missing.len();
         let are = singular_or_plural(copy.missing.len(), "file is", "files are");
-        Err(Failure::unreachable(format!("{count} {are} missing\n{remedy}")).into())
+        Err(Failure::unreachable(message!("{count} {are} missing").step(remedy)).into())
     }
 }
 
@@ -118,7 +126,7 @@ impl SiteVersionsCommand {
         }
         let name = self.name.to_host();
         context
-            .show_note(format!("to copy a version: `djdns site get {name} FOLDER --version ID`"));
+            .show_note(step!("to copy a version: "["djdns site get {name} FOLDER --version ID"]));
         Ok(())
     }
 }

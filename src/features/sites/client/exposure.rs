@@ -9,7 +9,10 @@ use std::{
 };
 
 use djdns_api::text::plain_text::sanitize;
-use djdns_base::util::text_file;
+use djdns_base::util::{
+    message::{Message, message},
+    text_file,
+};
 use djdns_client::{Client, ClientError, Result, Risk, secrets::SecretSearch};
 use djdns_os::{file_system, permissions};
 
@@ -21,7 +24,7 @@ use super::{
 use crate::{
     limits::{SITE_NOTE_ITEMS_MAX, SITE_SEARCHED_FILE_BYTES_MAX},
     paths::{self, PathLookup},
-    text::EXPOSED_FILES_REMEDY,
+    text::add_exposure_steps,
 };
 
 /// Who may read a file on this machine.
@@ -67,10 +70,10 @@ pub(super) fn refuse_exposed_files(
         return Ok(());
     }
 
-    Err(ClientError::refused(format!(
-        "the folder has files that may be secret, so nothing was published\n\
-         Everybody who has the page could read them, even before the vote:\n{}{EXPOSED_FILES_REMEDY}",
-        format_lines(&found)
+    Err(ClientError::refused(add_exposure_steps(
+        message!("the folder has files that may be secret, so nothing was published")
+            .cause("Everybody who has the page could read them, even before the vote:")
+            .cause(format_lines(&found).trim_end()),
     )))
 }
 
@@ -101,7 +104,7 @@ fn find_readers(dir: &Path, path: &str) -> Readers {
 }
 
 /// Describes the access rules that the folder has for another web server. `None` if it has none.
-fn describe_access_rules(folder: &SiteFolder) -> Result<Option<String>> {
+fn describe_access_rules(folder: &SiteFolder) -> Result<Option<Message>> {
     let published = folder.files.iter().map(|file| &file.path);
     let all = folder.left_out.iter().map(|file| &file.path).chain(published);
 
@@ -122,12 +125,10 @@ fn describe_access_rules(folder: &SiteFolder) -> Result<Option<String>> {
     }
 
     Ok((!rules.is_empty()).then(|| {
-        format!(
-            "the folder has access rules, which djdns cannot enforce\n\
-             Everybody who has the page could read the files that these rules protect:\n{}\
-             To keep such files private, move them out of the folder",
-            format_lines(&rules)
-        )
+        message!("the folder has access rules, which djdns cannot enforce")
+            .cause("Everybody who has the page could read the files that these rules protect:")
+            .cause(format_lines(&rules).trim_end())
+            .step("To keep such files private, move them out of the folder")
     }))
 }
 

@@ -13,7 +13,7 @@ use std::{
 use djdns_api::features::sites::{
     PathRefusal, SITE_BYTES_MAX, SITE_FILES_MAX, SITE_PATH_BYTES_MAX,
 };
-use djdns_base::util::{plural::format_exact_byte_size, sort::CompactSort};
+use djdns_base::util::{message::message, plural::format_exact_byte_size, sort::CompactSort};
 use djdns_client::{ClientError, Result};
 use djdns_config::secret_paths::is_data_dir;
 use djdns_console::server::limits::{UPLOAD_FILES_MAX, UPLOAD_PATH_BYTES_MAX};
@@ -61,10 +61,10 @@ impl SiteFolder {
         let found =
             fs::metadata(dir).map_err(|error| ClientError::from_file_error("read", dir, &error))?;
         if !found.is_dir() {
-            return Err(ClientError::invalid(format!(
-                "{} is not a folder\nName the folder that contains index.html",
-                dir.display()
-            )));
+            return Err(ClientError::invalid(
+                message!("{} is not a folder", dir.display())
+                    .step("Name the folder that contains index.html"),
+            ));
         }
         let mut folder =
             SiteFolder { dir: dir.to_owned(), files: Vec::new(), left_out: Vec::new(), bytes: 0 };
@@ -90,12 +90,11 @@ impl SiteFolder {
             .find(|own| own.starts_with(&dir) || dir.starts_with(own))
             .or_else(|| dir.ancestors().find(|dir| is_data_dir(dir)).map(Path::to_owned));
         let Some(found) = found else { return Ok(()) };
-        Err(ClientError::refused(format!(
-            "the folder has keys or data of djdns, so nothing was published\n\
-             Everybody who has the page could read {}\n\
-             Publish a folder that has only the site's files",
-            found.display()
-        )))
+        Err(ClientError::refused(
+            message!("the folder has keys or data of djdns, so nothing was published")
+                .cause(format!("Everybody who has the page could read {}", found.display()))
+                .step("Publish a folder that has only the site's files"),
+        ))
     }
 
     /// Lists the subfolder whose paths begin with `prefix`, and adds the prefixes of its own subfolders.
@@ -123,15 +122,19 @@ impl SiteFolder {
                 continue;
             }
             let refuse = |why: &str| {
-                ClientError::refused(format!("the path {path:?} {why}\nRename or remove it"))
+                ClientError::refused(
+                    message!("the path {path:?} {why}").step("Rename or remove it"),
+                )
             };
             checked.map_err(|why| refuse(&why.to_string()))?;
             let name = name.to_str().ok_or_else(|| refuse("is not valid UTF-8"))?;
             if !lowercase.insert(name.to_lowercase()) {
-                return Err(ClientError::refused(format!(
-                    "the path {path:?} differs from another path only in case\n\
-                     Voters could confuse them, and macOS and Windows cannot store both. Rename or remove one of them"
-                )));
+                return Err(ClientError::refused(
+                    message!("the path {path:?} differs from another path only in case")
+                        .cause("Voters could confuse them, and macOS and Windows cannot store both")
+                        .step("Rename or remove one of them")
+                        .joined(". "),
+                ));
             }
             match kind.is_dir() {
                 true => prefixes.push(path + "/"),
@@ -149,10 +152,11 @@ impl SiteFolder {
             false if self.bytes > SITE_BYTES_MAX => format_exact_byte_size(SITE_BYTES_MAX),
             false => return Ok(()),
         };
-        Err(ClientError::refused(format!(
-            "the folder has more than {limit}, which is the limit for a site\n\
-             Publish only the folder with the built site, or divide it among several names"
-        )))
+        Err(ClientError::refused(
+            message!("the folder has more than {limit}, which is the limit for a site").step(
+                "Publish only the folder with the built site, or divide it among several names",
+            ),
+        ))
     }
 
     /// Appends a range of a file. Fails if the file's size has changed since it was listed.

@@ -7,7 +7,7 @@ use std::{
 };
 
 use djdns_api::{features::sites::SiteRefusal, text::plain_text::sanitize};
-use djdns_base::id::Id;
+use djdns_base::{id::Id, util::message::message};
 use djdns_client::{Client, ClientError, Result, parse};
 use djdns_os::{clock, file_names, file_system, platform::Platform};
 use djdns_page::{name::Name, rdata::SiteRecord};
@@ -177,10 +177,10 @@ fn check_folder_empty(folder: &Path) -> Result<()> {
     if names.all(|name| file_system::is_file_manager_file(&name.to_string_lossy())) {
         return Ok(());
     }
-    Err(ClientError::refused(format!(
-        "the folder {} is not empty, so nothing was copied\nName a new folder",
-        folder.display()
-    )))
+    Err(ClientError::refused(
+        message!("the folder {} is not empty, so nothing was copied", folder.display())
+            .step("Name a new folder"),
+    ))
 }
 
 /// A name that this system takes for a file in the current folder: not for a drive, a stream or a device.

@@ -3,7 +3,10 @@
 use std::{env, ffi::OsString, path, process::Command};
 
 use djdns_api::text::shell_word::shell_quote;
-use djdns_base::util::plural::join_displayed;
+use djdns_base::util::{
+    message::{message, step},
+    plural::join_displayed,
+};
 use djdns_cli::context::CommandContext;
 use djdns_client::{ClientError, Result, session::read_env_var};
 use djdns_os::{platform::Platform, privileges, process};
@@ -12,16 +15,25 @@ use djdns_os::{platform::Platform, privileges, process};
 pub(crate) fn run_as_root(context: &mut CommandContext) -> Result<()> {
     if Platform::CURRENT == Platform::Windows {
         return Err(ClientError::refused(
-            "only an administrator can change this machine's settings\n\
-             Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there\n\
-             If the administrator is another user, add --data-dir with your data directory, which `djdns status --details` shows",
+            message!("only an administrator can change this machine's settings")
+                .step("Right-click Terminal or PowerShell, choose \"Run as administrator\", and repeat the command there")
+                .step(step!(
+                    "If the administrator is another user, add "
+                    {"--data-dir"}
+                    " with your data directory, which "
+                    ["djdns status --details"]
+                    " shows"
+                )),
         ));
     }
 
     let words = build_root_command_line(context)?;
     let line = join_displayed(words.iter().map(|word| shell_quote(word.display())), " ");
-    let refusal =
-        |command| ClientError::refused(format!("{}. Run: {command}", ClientError::RootRequired));
+    let refusal = |command| {
+        ClientError::refused(
+            ClientError::RootRequired.message().step(format!("Run: {command}")).joined(". "),
+        )
+    };
     let Some(tool) = privileges::find_elevation_program() else {
         return Err(refusal(format!("su -c {}", shell_quote(line))));
     };

@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, Result};
 use djdns_daemon::{
     log_output,
@@ -59,8 +60,9 @@ fn extend_watchdog(list: &Path) {
 
 /// Waits without holding up the boot, and then fails, so that systemd starts the daemon in the usual way.
 fn wait_for_data_dir(report: &Path, cause: SystemError) -> Result<()> {
+    let cause = cause.message().to_text();
     tracing::warn!("the service waits, because {cause}");
-    let _ = write_public(report, &cause.to_string());
+    let _ = write_public(report, &cause);
     notify::report_ready(&format!("waiting, because {cause}"));
 
     while systemd::missing_data_dir().is_some() {
@@ -114,7 +116,9 @@ pub(crate) fn run_as_service(
         Ok(false) => Err(ClientError::refused("the service failed. Its log has the cause")),
         Err(error) if error.kind() == std::io::ErrorKind::NotConnected => {
             Err(ClientError::refused(
-                "cannot run the service: only Windows starts it, after `djdns system enable`",
+                message!("cannot run the service")
+                    .step(step!("only Windows starts it, after "["djdns system enable"]))
+                    .joined(": "),
             ))
         }
         Err(error) => Err(ClientError::refused(format!("cannot run the service: {error}"))),

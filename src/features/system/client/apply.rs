@@ -3,7 +3,10 @@
 //! The order: write and sync the record of old files, change the files, run the commands, mark the
 //! record as done. Undoing follows the same order, and removes the record last.
 
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{Message, message, step},
+    sort::CompactSort,
+};
 use djdns_client::{ClientError, Result};
 
 use super::{
@@ -24,7 +27,7 @@ pub(crate) type RunCommandsFn<'a> = &'a mut dyn FnMut(&[Vec<String>]) -> Vec<Str
 pub(crate) struct ApplyOutcome {
     /// Nothing had to be changed.
     pub already: bool,
-    pub notes: Vec<String>,
+    pub notes: Vec<Message>,
     /// Commands that failed after the files were changed.
     pub failed: Vec<String>,
 }
@@ -265,11 +268,11 @@ pub(crate) fn fail_on_differences(edits: &[String], force: bool) -> Result<()> {
     if edits.is_empty() || force {
         return Ok(());
     }
-    Err(ClientError::refused(format!(
-        "nothing was changed, because these files were edited since djdns wrote them (- written, + now):\n{}\n\
-         To overwrite the edits, give --force",
-        edits.join("\n")
-    )))
+    Err(ClientError::refused(
+        message!("nothing was changed, because these files were edited since djdns wrote them (- written, + now):")
+            .cause(edits.join("\n"))
+            .step(step!("To overwrite the edits, give " {"--force"})),
+    ))
 }
 
 fn is_applied(root: &FilesystemRoot, record: &ChangeRecord) -> Result<bool> {

@@ -12,7 +12,10 @@ use std::{
 
 use data_encoding::BASE64;
 use djdns_api::limits::TEXT_FILE_BYTES_MAX;
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{message, step},
+    sort::CompactSort,
+};
 use djdns_client::{ClientError, Result};
 use djdns_config::{file, system_dns};
 use djdns_os::{file_system, permissions, platform::Platform};
@@ -202,18 +205,21 @@ impl FilesystemRoot {
     pub(crate) fn replace_atomically(&self, path: &str, thing: &PathEntry) -> Result<()> {
         let at = self.real_path(path);
         self.replace_at_real_path(&at, thing).map_err(|error| match error.kind() {
-            ErrorKind::PermissionDenied if self.is_immutable(path) => {
-                ClientError::refused(format!(
-                    "{} cannot be written, because it is marked as immutable\n\
-                     To allow changes, run `sudo chattr -i {0}`",
+            ErrorKind::PermissionDenied if self.is_immutable(path) => ClientError::refused(
+                message!("{} cannot be written, because it is marked as immutable", at.display())
+                    .step(step!("To allow changes, run " ["sudo chattr -i {}", at.display()])),
+            ),
+            ErrorKind::ResourceBusy => ClientError::refused(
+                message!(
+                    "{} cannot be replaced, because it is a mount point, as in containers",
                     at.display()
-                ))
-            }
-            ErrorKind::ResourceBusy => ClientError::refused(format!(
-                "{} cannot be replaced, because it is a mount point, as in containers\n\
-                     Run `umount {0}`, or set the nameserver in the container engine",
-                at.display()
-            )),
+                )
+                .step(step!(
+                    "Run "
+                    ["umount {}", at.display()]
+                    ", or set the nameserver in the container engine"
+                )),
+            ),
             _ => ClientError::from_file_error("written", &at, &error),
         })
     }

@@ -5,7 +5,7 @@
 //!
 //! A new file begins with a copy of the distribution's policies. If the administrator has set one of the preferences, that value wins.
 
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{message::message, sort::CompactSort};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -165,7 +165,9 @@ pub(crate) fn enable_and_report(
     match enable(root, domains, has_guard) {
         Ok(Some(advice)) => client.show_hint(advice),
         Ok(None) => {}
-        Err(error) => client.warn(format!("the policies of Firefox were not changed\n{error}")),
+        Err(error) => {
+            client.warn(message!("the policies of Firefox were not changed").then(error.message()));
+        }
     }
 }
 

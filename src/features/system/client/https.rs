@@ -12,7 +12,10 @@
 
 use std::{net::Ipv4Addr, path::Path};
 
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{Message, message},
+    sort::CompactSort,
+};
 use zeroize::Zeroizing;
 
 pub(crate) mod daemon;
@@ -80,7 +83,7 @@ pub(super) struct DesiredHttps {
     pub settings: HttpsSettings,
     pub keys: NewPemKeys,
     /// Why it would fail on this machine now.
-    pub obstacle: Option<String>,
+    pub obstacle: Option<Message>,
     /// Why the gateway would take ports 80 and 443 from web servers, unless it has these ports already.
     pub takes_ports: Option<PortRedirectBlocker>,
 }
@@ -88,7 +91,7 @@ pub(super) struct DesiredHttps {
 impl DesiredHttps {
     pub(crate) fn fail_if_blocked(self) -> Result<DesiredHttps> {
         match &self.obstacle {
-            Some(why) => Err(ClientError::refused(format!("{why}\nNothing was changed"))),
+            Some(why) => Err(ClientError::refused(why.clone().cause("Nothing was changed"))),
             None => Ok(self),
         }
     }
@@ -128,10 +131,10 @@ pub(crate) fn enable_https(
     let has_new_root = transition.plan.files.iter().any(|(path, _)| path.ends_with(".crt"));
     let mut done = apply_https_transition(client, &root, &settings, transition)?;
     if has_new_root {
-        done.notes.push(SystemAdvice::FirefoxNeedsRestart.to_string());
+        done.notes.push(SystemAdvice::FirefoxNeedsRestart.message());
     }
     if settings.keeps_addresses {
-        done.notes.push(SystemAdvice::HttpsKeepsAddresses.to_string());
+        done.notes.push(SystemAdvice::HttpsKeepsAddresses.message());
     }
     done.notes
         .extend(root.is_real_machine().then(|| nameserver_advice(&root, &settings)).flatten());
@@ -154,10 +157,10 @@ pub fn plan_system_https(
     let (DesiredHttps { obstacle, takes_ports, .. }, mut transition) =
         plan_https_enable(client, &root, https, options)?;
     if let Some(cause) = takes_ports.filter(|_| obstacle.is_none()) {
-        transition.plan.add_note(SystemAdvice::HttpsTakesPorts(cause).to_string());
+        transition.plan.add_note(SystemAdvice::HttpsTakesPorts(cause));
     }
     Ok(SystemPlan {
-        obstacle,
+        obstacle: obstacle.as_ref().map(Message::to_text),
         ..to_system_plan(&root, add_firefox_page_entries(&root, transition))
     })
 }
@@ -281,11 +284,12 @@ pub(super) fn build_desired_https(
     if let Some(served) = &daemon.labels
         && let Some(label) = labels.iter().filter(is_new).find(|label| !served.contains(label))
     {
-        return Err(ClientError::not_found(format!(
-            "no page has names below `{label}`, so nothing was changed\n\
-                 The daemon of {} was asked. Check the spelling, or join the page first",
-            daemon.data_dir.display()
-        )));
+        return Err(ClientError::not_found(
+            message!("no page has names below `{label}`, so nothing was changed")
+                .cause(format!("The daemon of {} was asked", daemon.data_dir.display()))
+                .step("Check the spelling, or join the page first")
+                .joined(". "),
+        ));
     }
     let now = clock::wall_clock_now();
     let mut keys = Vec::new();
@@ -403,7 +407,9 @@ pub(super) fn resume_https(
 /// Makes a daemon read the settings, and checks that it then serves the `wanted` labels.
 pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut ApplyOutcome) {
     match call_daemon_at(data_dir, djdns_gateway::calls::ReloadHttps) {
-        Some(Ok(report)) if report.labels == wanted => done.notes.extend(report.problems),
+        Some(Ok(report)) if report.labels == wanted => {
+            done.notes.extend(report.problems.into_iter().map(Message::new));
+        }
         Some(Ok(report)) if report.problems.is_empty() => {
             let dir = settings::settings_dir().unwrap_or_default();
             let dir = dir.parent().unwrap_or(&dir).display();
@@ -411,8 +417,8 @@ pub(super) fn reload_daemon(data_dir: &Path, wanted: &[String], done: &mut Apply
         }
         Some(Ok(report)) => done.failed.extend(report.problems),
         _ if wanted.is_empty() => {}
-        Some(Err(error)) => done.notes.push(error.to_string()),
-        None => done.notes.push(format!(
+        Some(Err(error)) => done.notes.push(error.message()),
+        None => done.notes.push(message!(
             "the daemon of {} is not running. It serves https when it starts",
             data_dir.display()
         )),
@@ -453,10 +459,16 @@ fn to_top_level_labels(names: &[Name]) -> Result<Vec<String>> {
         let text = name.to_string().trim_end_matches('.').to_ascii_lowercase();
         match name.labels().count() {
             1 => Ok(text),
-            0 => Err(ClientError::invalid("https cannot be enabled for all names. Name one label")),
-            _ => Err(ClientError::invalid(format!(
-                "`{text}` is not a top-level label\nhttps is enabled for all names below a label: give `{}`",
-                top_label(&text)
+            0 => Err(ClientError::invalid(
+                message!("https cannot be enabled for all names")
+                    .step("Name one label")
+                    .joined(". "),
+            )),
+            _ => Err(ClientError::invalid(message!("`{text}` is not a top-level label").cause(
+                format!(
+                    "https is enabled for all names below a label: give `{}`",
+                    top_label(&text)
+                ),
             ))),
         }
     };
@@ -511,7 +523,7 @@ fn to_system_plan(root: &FilesystemRoot, transition: HttpsTransition) -> SystemP
 }
 
 /// Advice if this machine does not send the labels' names to djdns.
-fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<String> {
+fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<Message> {
     // The names then come through another server, which `status` checks.
     if is_service_behind_other_server(root) {
         return None;
@@ -522,7 +534,7 @@ fn nameserver_advice(root: &FilesystemRoot, settings: &HttpsSettings) -> Option<
     let dns = probe::daemon_dns_addresses(&settings.data_dir);
     let is_used =
         status.uses_nameserver_at(&dns) == Some(true) && settings.labels().iter().all(is_sent);
-    (!is_used).then(|| SystemAdvice::HttpsNeedsNameserver.to_string())
+    (!is_used).then(|| SystemAdvice::HttpsNeedsNameserver.message())
 }
 
 /// The https setup, if there is one, with advice.
@@ -543,18 +555,18 @@ pub(super) fn read_https_status(
     let running = PortSetupState::detect(root, Some(&held.settings));
     let mut advice = Vec::new();
     if held.phase != ChangePhase::Enabled {
-        advice.push(SystemAdvice::HttpsInterrupted { labels: labels.clone() }.to_string());
+        advice.push(SystemAdvice::HttpsInterrupted { labels: labels.clone() }.to_text());
     } else if changes.iter().any(|change| change.state == FileState::AsBefore) {
-        advice.push(SystemAdvice::HttpsFilesRemoved { labels: labels.clone() }.to_string());
+        advice.push(SystemAdvice::HttpsFilesRemoved { labels: labels.clone() }.to_text());
     } else if !running.helper || running.address != Some(*address) {
-        advice.push(SystemAdvice::HttpsPortsMissing { labels: labels.clone() }.to_string());
+        advice.push(SystemAdvice::HttpsPortsMissing { labels: labels.clone() }.to_text());
     } else if root.is_real_machine() {
         advice.extend(daemon_problems(data_dir));
         if held.settings.keeps_addresses {
-            advice.push(SystemAdvice::HttpsKeepsAddresses.to_string());
+            advice.push(SystemAdvice::HttpsKeepsAddresses.to_text());
         }
         if !held.settings.is_redirected {
-            advice.push(SystemAdvice::HttpsHoldsPorts { labels: labels.clone() }.to_string());
+            advice.push(SystemAdvice::HttpsHoldsPorts { labels: labels.clone() }.to_text());
         }
     }
     let address = *address;

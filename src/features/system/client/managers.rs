@@ -12,6 +12,7 @@
 //! Pages have no DNSSEC signatures, so a validating resolver would reject their names. Their domains therefore get negative trust
 //! anchors in systemd-resolved, and in an Unbound whose configuration includes `unbound.conf.d`.
 
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, Result};
 
 use super::{
@@ -32,7 +33,9 @@ pub(crate) fn plan_for_manager(
 ) -> Result<SetupPlan> {
     if desired.split && desired.domains.is_empty() {
         return Err(ClientError::refused(
-            "the domains of your pages are not known. Start the daemon, or name them with --domain",
+            message!("the domains of your pages are not known")
+                .step(step!("Start the daemon, or name them with " {"--domain"}))
+                .joined(". "),
         ));
     }
     let mut plan = match found.manager {
@@ -54,16 +57,18 @@ pub(crate) fn plan_for_manager(
     }
     let touches = plan.files.iter().any(|(path, _)| path == RESOLV_CONF);
     if touches && found.immutable {
-        return Err(ClientError::refused(format!(
-            "{RESOLV_CONF} is marked as immutable. To allow changes, run `sudo chattr -i {RESOLV_CONF}`"
-        )));
+        return Err(ClientError::refused(
+            message!("{RESOLV_CONF} is marked as immutable")
+                .step(step!("To allow changes, run "["sudo chattr -i {RESOLV_CONF}"]))
+                .joined(". "),
+        ));
     }
     if touches && found.mounted {
-        plan.add_note(format!(
-            "{RESOLV_CONF} is a mount point, as in containers\n\
-                 The next start of the container may restore the old file\n\
-                 It is better to set the nameserver in the container engine (`--dns`)"
-        ));
+        plan.add_note(
+            message!("{RESOLV_CONF} is a mount point, as in containers")
+                .cause("The next start of the container may restore the old file")
+                .step(step!("It is better to set the nameserver in the container engine (" ["--dns"] ")")),
+        );
     } else if touches && found.container {
         plan.add_note("this is a container, and its next start may restore the old resolv.conf");
     }
@@ -72,8 +77,8 @@ pub(crate) fn plan_for_manager(
         && (touches || found.manager == ResolvConfManager::Openresolv)
     {
         plan.add_note(
-            "Docker now gives Google's nameservers to containers in its default network\n\
-             To choose their servers, set `dns` in /etc/docker/daemon.json",
+            message!("Docker now gives Google's nameservers to containers in its default network")
+                .step("To choose their servers, set `dns` in /etc/docker/daemon.json"),
         );
     }
     plan_unbound_exemptions(found, desired, &mut plan);
@@ -85,10 +90,10 @@ fn split_unsupported_error(manager: ResolvConfManager) -> ClientError {
         ResolvConfManager::Plain => "a plain resolv.conf".to_owned(),
         manager => format!("{} as it is set up here", manager.name()),
     };
-    ClientError::refused(format!(
-        "{who} cannot send only some domains to djdns\n\
-             Leave out --split, or install systemd-resolved"
-    ))
+    ClientError::refused(
+        message!("{who} cannot send only some domains to djdns")
+            .step(step!("Leave out " {"--split"} ", or install systemd-resolved")),
+    )
 }
 
 /// Exempts names of pages from Unbound's validation, since they are not signed by DNSSEC.
@@ -106,10 +111,10 @@ fn plan_unbound_exemptions(found: &ResolverSetup, desired: &DesiredSetup, plan: 
         plan.add_file(path, format!("{GENERATED_FILE_HEADER}server:\n{lines}"));
         plan.add_command("systemctl try-reload-or-restart unbound");
     } else {
-        plan.add_note(format!(
-            "Unbound rejects page names, because they are not signed by DNSSEC\n\
-                 Add this to the `server:` section of unbound.conf:\n{}",
-            lines.trim_end()
-        ));
+        plan.add_note(
+            message!("Unbound rejects page names, because they are not signed by DNSSEC")
+                .step("Add this to the `server:` section of unbound.conf:")
+                .cause(lines.trim_end()),
+        );
     }
 }

@@ -2,6 +2,7 @@
 
 use std::net::IpAddr;
 
+use djdns_base::util::message::message;
 use djdns_client::Result;
 use djdns_config::{resolv_conf::ResolvConf, system_dns::SAVED_RESOLV_CONF};
 
@@ -25,13 +26,11 @@ pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Res
     let mut plan = SetupPlan::default();
     plan_resolv_conf_replacement(found, desired, &mut plan)?;
     if found.wsl && !found.kept {
-        plan.add_note(
-            "WSL replaces resolv.conf at every start\n\
-                 To keep this file, set `generateResolvConf=false` under \
-             `[network]` in /etc/wsl.conf",
-        );
+        plan.add_note(message!("WSL replaces resolv.conf at every start").step(
+            "To keep this file, set `generateResolvConf=false` under `[network]` in /etc/wsl.conf",
+        ));
     } else if !found.kept {
-        plan.add_note(SystemAdvice::DhcpMayReplace.to_string());
+        plan.add_note(SystemAdvice::DhcpMayReplace);
     }
     Ok(plan)
 }

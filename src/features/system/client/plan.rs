@@ -4,6 +4,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
+use djdns_base::util::message::{Message, ToMessage, message};
 use djdns_client::{ClientError, Result};
 use djdns_diagnostics::upstream::CONTAINER_NAMESERVER;
 use serde::{Deserialize, Serialize};
@@ -44,10 +45,10 @@ impl DesiredSetup {
     /// When a port is not 53, which `resolv.conf` cannot express.
     pub(crate) fn resolv_conf_addresses(&self) -> Result<Vec<IpAddr>> {
         match self.addresses.iter().find(|address| address.port() != 53) {
-            Some(address) => Err(ClientError::refused(format!(
-                "resolv.conf supports only port 53, but djdns is at {address}\n\
-                     Run djdns on port 53, for example as a service"
-            ))),
+            Some(address) => Err(ClientError::refused(
+                message!("resolv.conf supports only port 53, but djdns is at {address}")
+                    .step("Run djdns on port 53, for example as a service"),
+            )),
             None => {
                 let relay = self.with_relay.then_some(IpAddr::V4(CONTAINER_NAMESERVER));
                 Ok(self.addresses.iter().map(SocketAddr::ip).chain(relay).collect())
@@ -62,7 +63,7 @@ pub(crate) struct SetupPlan {
     pub files: Vec<(String, PathEntry)>,
     pub commands: Vec<Vec<String>>,
     /// Remarks for the user.
-    pub notes: Vec<String>,
+    pub notes: Vec<Message>,
 }
 
 impl SetupPlan {
@@ -74,8 +75,8 @@ impl SetupPlan {
         self.commands.push(command.split(' ').map(str::to_owned).collect());
     }
 
-    pub(crate) fn add_note(&mut self, note: impl Into<String>) {
-        self.notes.push(note.into());
+    pub(crate) fn add_note(&mut self, note: impl ToMessage) {
+        self.notes.push(note.to_message());
     }
 }
 

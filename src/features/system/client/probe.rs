@@ -16,9 +16,13 @@ use djdns_api::{
     control::{calls, greeting::Greeting},
     status::NodeStatus,
 };
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{
+    message::{message, step},
+    sort::CompactSort,
+};
 use djdns_client::{
     Client, ClientError, Result,
+    error::config_error,
     location::NodeLocation,
     session::{SERVICE_DIR, call_daemon_at, greet_daemon_at, read_env_var},
 };
@@ -102,7 +106,7 @@ pub(crate) fn callers_data_dir(client: &Client) -> Result<PathBuf> {
         "HOME" => Some(user.home.clone().into_os_string()),
         _ => read_env_var(name),
     };
-    Ok(NodeLocation::find(client.options(), &env).map_err(ClientError::refused)?.data_dir)
+    Ok(NodeLocation::find(client.options(), &env).map_err(config_error)?.data_dir)
 }
 
 /// The addresses for DNS of the daemon of a data directory. Empty if it is not running.
@@ -170,11 +174,11 @@ fn check_resolves_at(address: SocketAddr, desired: &DesiredSetup) -> Result<()> 
     match rcode {
         NOERROR | NXDOMAIN => Ok(()),
         SERVFAIL => Err(SystemError::CannotResolve { address, name: name.to_owned() }.into()),
-        rcode => Err(ClientError::refused(format!(
-            "the server at {address} does not resolve `{name}` (RCODE {rcode}), so nothing was changed\n\
-                 This machine could not resolve names outside the pages through it\n\
-                 Let the server forward those names, or send it only page names with --split"
-        ))),
+        rcode => Err(ClientError::refused(
+            message!("the server at {address} does not resolve `{name}` (RCODE {rcode}), so nothing was changed")
+                .cause("This machine could not resolve names outside the pages through it")
+                .step(step!("Let the server forward those names, or send it only page names with " {"--split"})),
+        )),
     }
 }
 

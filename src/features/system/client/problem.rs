@@ -17,7 +17,7 @@ use super::{
     service, show,
     systemd::{self, ServiceRecord},
 };
-use crate::api::SystemStatus;
+use crate::api::{SystemAdvice, SystemStatus};
 
 /// The worst problem that concerns the node of this data directory.
 pub(crate) fn find_worst_problem(data_dir: &Path) -> Option<Problem> {
@@ -74,7 +74,7 @@ pub(super) fn add_advice_without_service(
     show::add_no_response_advice(status, probe::diagnose_no_response);
     status
         .advice
-        .extend(systemd::advise_stale_relay_settings(root).iter().map(ToString::to_string));
+        .extend(systemd::advise_stale_relay_settings(root).iter().map(SystemAdvice::to_text));
     if status.points_to_djdns
         && systemd::is_available(root)
         && systemd::can_convert_to_service(client, &status.addresses)

@@ -3,6 +3,7 @@
 //! It is synced before the first change. It belongs to root, can be read by all users, and is not part
 //! of a data directory.
 
+use djdns_base::util::message::message;
 use djdns_client::{ClientError, Result};
 use djdns_config::system_dns::RESOLV_CONF;
 use djdns_os::permissions;
@@ -70,18 +71,18 @@ pub(crate) fn load_versioned_record<R: DeserializeOwned>(
 ) -> Result<Option<R>> {
     let PathEntry::File { content, .. } = root.read(path)? else { return Ok(None) };
     let record: R = serde_json::from_slice(&content.bytes()).map_err(|error| {
-        ClientError::refused(format!(
-            "{} is damaged ({error})\n\
-                 It contains the files from before djdns. Restore them by hand, then delete it",
-            root.real_path(path).display()
-        ))
+        ClientError::refused(
+            message!("{} is damaged ({error})", root.real_path(path).display())
+                .cause("It contains the files from before djdns")
+                .step("Restore them by hand, then delete it")
+                .joined(". "),
+        )
     })?;
     if version(&record) != 1 {
-        return Err(ClientError::refused(format!(
-            "{} was written by another version of djdns\n\
-                 Use that version to undo its changes",
-            root.real_path(path).display()
-        )));
+        return Err(ClientError::refused(
+            message!("{} was written by another version of djdns", root.real_path(path).display())
+                .step("Use that version to undo its changes"),
+        ));
     }
     Ok(Some(record))
 }

@@ -8,6 +8,7 @@
 
 use std::net::SocketAddr;
 
+use djdns_base::util::message::{message, step};
 use djdns_client::{ClientError, Result};
 
 use super::{
@@ -81,10 +82,11 @@ pub(crate) fn plan_changes(found: &ResolverSetup, desired: &DesiredSetup) -> Res
     }
     if found.uplink {
         plan.add_note(
-            "resolv.conf lists the network's nameservers, so programs query them when djdns fails\n\
-                 To send all \
-             queries through systemd-resolved, run `sudo ln -sf ../run/systemd/resolve/stub-resolv.conf \
-             /etc/resolv.conf`",
+            message!("resolv.conf lists the network's nameservers, so programs query them when djdns fails")
+                .step(step!(
+                    "To send all queries through systemd-resolved, run "
+                    ["sudo ln -sf ../run/systemd/resolve/stub-resolv.conf /etc/resolv.conf"]
+                )),
         );
     }
     plan.add_command("systemctl restart systemd-resolved");
@@ -110,15 +112,16 @@ fn plan_all_names(found: &ResolverSetup, desired: &DesiredSetup, plan: &mut Setu
     );
     if desired.domains.is_empty() {
         plan.add_note(
-            "systemd-resolved does not validate DNSSEC now, because the domains of your pages are unknown\n\
-                 To keep validation, name them with --domain",
+            message!("systemd-resolved does not validate DNSSEC now, because the domains of your pages are unknown")
+                .step(step!("To keep validation, name them with " {"--domain"})),
         );
     }
     if found.encrypted {
         plan.add_note(
-            "systemd-resolved used DNS over TLS, but djdns queries the same servers without TLS\n\
-                 To keep TLS, list them \
-             as tls://… in `upstreams` of the configuration",
+            message!(
+                "systemd-resolved used DNS over TLS, but djdns queries the same servers without TLS"
+            )
+            .step("To keep TLS, list them as tls://… in `upstreams` of the configuration"),
         );
     }
 }
@@ -140,21 +143,24 @@ fn plan_split_dns(
             format!("{GENERATED_FILE_HEADER}[Delegate]\nDNS={servers}\nDomains={routes}\n"),
         );
     } else if found.strict {
-        return Err(ClientError::refused(format!(
-            "systemd-resolved requires TLS (`DNSOverTLS=yes`), but djdns does not use TLS at this address\n\
-                 Leave out \
-             --split, or use `DNSOverTLS=opportunistic`. systemd {DELEGATES_VERSION_MIN} and later can do both"
-        )));
+        return Err(ClientError::refused(
+            message!("systemd-resolved requires TLS (`DNSOverTLS=yes`), but djdns does not use TLS at this address")
+                .step(step!("Leave out " {"--split"} ", or use `DNSOverTLS=opportunistic`"))
+                .cause(format!("systemd {DELEGATES_VERSION_MIN} and later can do both"))
+                .joined(". "),
+        ));
     } else {
         let path = format!("{DROP_IN_DIR}/{}", found.resolved_part);
         plan.add_file(
             &path,
             format!("{GENERATED_FILE_HEADER}[Resolve]\nDNS=\nDNS={servers}\nDomains={routes}\n"),
         );
-        plan.add_note(format!(
-            "systemd before {DELEGATES_VERSION_MIN} sends other names to djdns, too, and not only to the network's nameservers\n\
-                 Page names go only to djdns"
-        ));
+        plan.add_note(
+            message!(
+                "systemd before {DELEGATES_VERSION_MIN} sends other names to djdns, too, and not only to the network's nameservers"
+            )
+            .cause("Page names go only to djdns"),
+        );
     }
     Ok(())
 }

@@ -21,6 +21,7 @@ pub(crate) mod setup;
 pub(crate) mod status;
 
 use djdns_api::problem::{Problem, ProblemKind};
+use djdns_base::util::message::message;
 use djdns_client::{Client, ClientError, Result, options::SystemOptions};
 use djdns_os::{clock, platform::Platform};
 pub(crate) use machine::{DAEMON_LOG, ServiceMachineState};
@@ -47,7 +48,7 @@ pub(super) fn enable(
     let already = steps == plan::plan_route_update(&record) && previous.as_ref() == Some(&record);
     if let Err(error) = apply::run_steps(client, machine, &steps) {
         let platform = machine.platform();
-        let cause = error.to_string();
+        let cause = error.message();
         let roll_back = roll_back(client, machine, previous, &record);
         return Err(SystemError::EnableFailed { platform, cause, roll_back }.into());
     }
@@ -161,7 +162,7 @@ fn roll_back(
         None => {
             // An interrupted update may have had https.
             if let Err(error) = https::disable(client, machine, &[], false) {
-                return RollbackOutcome::Failed(error.to_string());
+                return RollbackOutcome::Failed(error.message());
             }
             let steps = plan::plan_uninstall(machine.platform(), Some(failed));
             (steps, RollbackOutcome::Removed)
@@ -169,7 +170,7 @@ fn roll_back(
     };
     match apply::run_steps(client, machine, &steps) {
         Ok(()) => outcome,
-        Err(error) => RollbackOutcome::Failed(error.to_string()),
+        Err(error) => RollbackOutcome::Failed(error.message()),
     }
 }
 
@@ -179,10 +180,9 @@ fn report_enabled(
     already: bool,
 ) -> Result<SystemChange> {
     let (table, routes) = machine.current_and_desired_routes(clock::now())?;
-    let unresolved = check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string());
-    for obstacle in
-        unresolved.into_iter().chain(status::describe_routing_blockers(machine, &routes))
-    {
+    let unresolved = check::check_resolution_with_retry(machine)?;
+    unresolved.into_iter().for_each(|advice| client.show_hint(advice));
+    for obstacle in status::describe_routing_blockers(machine, &routes) {
         client.show_hint(obstacle);
     }
     Ok(SystemChange::Enabled { addresses: table.servers(), domains: table.suffixes(), already })
@@ -220,7 +220,7 @@ fn run_disable_steps(
     if let Some(steps) = &steps {
         let platform = machine.platform();
         apply::run_steps(client, machine, steps)
-            .map_err(|error| SystemError::DisableFailed { platform, cause: error.to_string() })?;
+            .map_err(|error| SystemError::DisableFailed { platform, cause: error.message() })?;
         client.show_note(SystemAdvice::ServiceRemoved(platform));
     }
     Ok(SystemChange::Disabled { already: steps.is_none(), https })
@@ -246,8 +246,10 @@ fn prepare_disable_steps(
     let is_copy = |program: &Path| is_same_path(program, machine.layout.program_path().as_ref());
     if machine.platform() == Platform::Windows && options.program.as_deref().is_some_and(is_copy) {
         return Err(ClientError::refused(
-            "this is the service's copy of djdns.exe, which Windows cannot remove while it runs\n\
-             Run the command with your own djdns.exe, or with a copy in another folder",
+            message!(
+                "this is the service's copy of djdns.exe, which Windows cannot remove while it runs"
+            )
+            .step("Run the command with your own djdns.exe, or with a copy in another folder"),
         ));
     }
     let record =
@@ -349,7 +351,7 @@ pub(super) fn update_program(
         let platform = machine.platform();
         let roll_back = roll_back(client, machine, Some(record.clone()), &record);
         return Err(
-            SystemError::EnableFailed { platform, cause: error.to_string(), roll_back }.into()
+            SystemError::EnableFailed { platform, cause: error.message(), roll_back }.into()
         );
     }
     Ok(true)

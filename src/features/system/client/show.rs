@@ -78,7 +78,7 @@ pub(crate) fn add_no_response_advice(
     if !silent.is_empty() {
         let is_partly = silent.len() < status.addresses.len();
         let domains = status.split.then(|| status.domains.clone());
-        status.advice.insert(0, SystemAdvice::Silent { silent, is_partly, domains }.to_string());
+        status.advice.insert(0, SystemAdvice::Silent { silent, is_partly, domains }.to_text());
     }
 }
 
@@ -116,5 +116,5 @@ fn collect_advice(status: &SystemStatus, rewritten: bool, now: u64) -> Vec<Strin
     } else {
         (!status.points_to_djdns).then_some(SystemAdvice::NotFirst { manager: status.manager })
     };
-    about_state.iter().chain(&about_files).map(SystemAdvice::to_string).collect()
+    about_state.iter().chain(&about_files).map(SystemAdvice::to_text).collect()
 }

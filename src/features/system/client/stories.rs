@@ -85,7 +85,7 @@ fn a_note_warns_when_dns_over_tls_ends() {
     let dir =
         machine_with_resolved(&[("/etc/systemd/resolved.conf", "[Resolve]\nDNSOverTLS=yes\n")]);
     let done = enable_on(&FilesystemRoot::new(dir.path()), false).unwrap();
-    assert!(done.notes.iter().any(|note| note.contains("tls://")), "{:?}", done.notes);
+    assert!(done.notes.iter().any(|note| note.to_text().contains("tls://")), "{:?}", done.notes);
 }
 
 #[test]

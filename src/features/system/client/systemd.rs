@@ -26,7 +26,7 @@ mod units;
 mod vpn;
 
 pub(super) use containers::advise_stale_relay_settings;
-use djdns_api::upstream::ResolverRequirements;
+use djdns_api::{error::files::describe_chain, upstream::ResolverRequirements};
 use djdns_client::{
     Client, ClientError, QuestionKind, Result, options::SystemOptions, session::SERVICE_DIR,
 };
@@ -317,7 +317,7 @@ pub(super) fn enable(
         containers::report_container_dns(client, root, previous.is_none());
     }
     if let Some(problem) = lookup::diagnose_vpn_takeover(root, &record) {
-        client.warn(problem);
+        client.warn(problem.message());
         return Ok(SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already });
     }
     let domains = if desired.split { desired.domains } else { Vec::new() };
@@ -374,13 +374,13 @@ fn install(
     };
 
     attempt().map_err(|error| {
-        let cause = format!("{error:#}");
+        let cause = describe_chain(&*error);
         let roll_back = match previous {
             Some(previous) => roll_back_update(client, root, previous),
             None => remove_new_service(client, root, record, converted.as_ref()),
         };
         let roll_back =
-            roll_back.unwrap_or_else(|error| RollbackOutcome::Failed(format!("{error:#}")));
+            roll_back.unwrap_or_else(|error| RollbackOutcome::Failed(describe_chain(&*error)));
         SystemError::EnableFailed { platform: Platform::Linux, cause, roll_back }.into()
     })
 }
@@ -448,7 +448,7 @@ fn ask_about_fallback(
         && !record.may_fall_back(list)
         && client.may_ask(QuestionKind::Dialogue)
     {
-        record.fallback = Some(client.ui().confirm(&SystemAdvice::FallbackQuestion.to_string())?);
+        record.fallback = Some(client.ui().confirm(&SystemAdvice::FallbackQuestion.to_text())?);
     }
     Ok(())
 }
@@ -510,7 +510,7 @@ pub(super) fn plan_enable(
     let desired = expected_setup(root, &record);
     let (manager, mut plan) = if household::is_behind_other_server(root, desired.addresses[0]) {
         let mut plan = SetupPlan::default();
-        plan.add_note(SystemAdvice::BehindOtherServer.to_string());
+        plan.add_note(SystemAdvice::BehindOtherServer);
         (String::new(), plan)
     } else {
         let (held, plan) = apply::plan_enable(root, &desired)?;
@@ -523,7 +523,7 @@ pub(super) fn plan_enable(
     let is_listed = !manager.is_empty() && networks::would_list_relay(root, &desired);
     let found = networks::find_blocked_networks(root, is_listed, previous.as_ref());
     for cut_off in networks::group_by_engine(root, &found, is_listed) {
-        plan.add_note(SystemAdvice::NetworksCutOff(cut_off).to_string());
+        plan.add_note(SystemAdvice::NetworksCutOff(cut_off));
     }
     plan.files.extend(firefox::plan_enable(root, &expected_setup(root, &record).domains));
 
@@ -595,14 +595,14 @@ pub(super) fn disable(
     };
     remove().map_err(|error| SystemError::DisableFailed {
         platform: Platform::Linux,
-        cause: format!("{error:#}"),
+        cause: describe_chain(&*error),
     })?;
 
     if let Some(problem) = lookup::diagnose_lost_nameservers(root) {
-        client.warn(problem);
+        client.warn(problem.message());
     }
     if let Some(problem) = leftover {
-        client.warn(problem);
+        client.warn(problem.message());
     }
     containers::report_removal(client, root, had_relay);
 
@@ -745,7 +745,7 @@ pub(crate) fn run_relay(options: &SystemOptions) -> Result<()> {
 }
 
 fn to_client_error(error: anyhow::Error) -> ClientError {
-    ClientError::refused(format!("{error:#}"))
+    ClientError::refused(describe_chain(&*error))
 }
 
 #[cfg(test)]

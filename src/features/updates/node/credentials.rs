@@ -13,7 +13,11 @@ use djdns_api::{failure::Failure, grants::StoredAccess};
 use djdns_base::{
     id::Id,
     limits::NOTE_BYTES_MAX,
-    util::{mutex::lock, sort::CompactSort},
+    util::{
+        message::{message, step},
+        mutex::lock,
+        sort::CompactSort,
+    },
 };
 use djdns_node::{Node, hooks::AccessFile, name_keys::NameKey, sentence};
 use djdns_page::{codec, credential::Credential, entry::Rdata, name::Name, record::RecordType};
@@ -105,15 +109,16 @@ pub(crate) fn create_credential(
         !rtype.is_data() || [RecordType::SOA, RecordType::PAGE].contains(*rtype)
     };
     if let Some(rtype) = types.iter().find(is_fixed) {
-        return Err(Failure::refused(format!(
-            "updates cannot change {rtype} records\n\
-                 List types such as A,AAAA or TXT, or leave out --types to allow all types"
-        )));
+        return Err(Failure::refused(
+            message!("updates cannot change {rtype} records")
+                .step(step!("List types such as A,AAAA or TXT, or leave out " {"--types"} " to allow all types")),
+        ));
     }
     if types.len() > CREDENTIAL_TYPES_MAX {
-        return Err(Failure::refused(format!(
-            "a secret can list at most {CREDENTIAL_TYPES_MAX} types\nLeave out --types to allow all types"
-        )));
+        return Err(Failure::refused(
+            message!("a secret can list at most {CREDENTIAL_TYPES_MAX} types")
+                .step(step!("Leave out " {"--types"} " to allow all types")),
+        ));
     }
     let _file = lock(&node.extensions.get_or_default::<CredentialCache>().file);
     let mut all = valid_credentials(node)?;
@@ -165,7 +170,9 @@ fn valid_credentials(node: &Node) -> Result<CredentialsById, Failure> {
 }
 
 fn read_credentials(node: &Node) -> Result<CredentialsById, Failure> {
-    decode_credentials(&node.store.load_secret(UPDATE_SECRETS).map_err(Failure::refused)?)
+    decode_credentials(
+        &node.store.load_secret(UPDATE_SECRETS).map_err(|lost| Failure::refused(lost.message()))?,
+    )
 }
 
 /// The passwords in a data directory that need not be open. A file that cannot be read has none.

@@ -4,6 +4,7 @@
 
 use std::path::{Path, PathBuf};
 
+use djdns_base::util::message::{message, step};
 use djdns_client::{Client, ClientError, Result, session::SERVICE_DIR};
 use djdns_os::permissions;
 
@@ -80,10 +81,10 @@ pub(crate) fn find_daemon(
     }
     candidates.into_iter().max_by_key(rank).ok_or_else(|| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
-        ClientError::not_found(format!(
-            "there is no djdns node that could serve https\nNo pages are in {}\n\
-             Start djdns first, or name its data directory with --data-dir",
-            dirs.join(" or ")
-        ))
+        ClientError::not_found(
+            message!("there is no djdns node that could serve https")
+                .cause(format!("No pages are in {}", dirs.join(" or ")))
+                .step(step!("Start djdns first, or name its data directory with " {"--data-dir"})),
+        )
     })
 }

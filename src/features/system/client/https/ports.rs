@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use djdns_base::util::message::{Message, message, step};
 use djdns_beacon::scope::is_carrier_grade_nat;
 use djdns_client::{ClientError, Result, session::call_daemon_at};
 use djdns_daemon::systemd::notify;
@@ -115,30 +116,33 @@ pub(crate) fn check_address(address: Ipv4Addr) -> Result<()> {
     } else {
         return Ok(());
     };
-    Err(ClientError::invalid(format!(
-        "{address} cannot be the gateway's address\n{why}\nChoose an unused address such as {DEFAULT_ADDRESS}"
-    )))
+    Err(ClientError::invalid(
+        message!("{address} cannot be the gateway's address")
+            .cause(why)
+            .step(format!("Choose an unused address such as {DEFAULT_ADDRESS}")),
+    ))
 }
 
 /// Why the gateway cannot get this address and its ports now.
 pub(crate) fn find_blocker(
     endpoint: GatewayEndpoint,
     no_redirect: Option<&PortRedirectBlocker>,
-) -> Option<String> {
+) -> Option<Message> {
     let address = endpoint.address;
     if let Some((name, _)) =
         interface_addresses().find(|(name, ip)| *ip == address && name != ADDRESS_LABEL)
     {
-        return Some(format!(
-            "{address} is already an address of the interface {name}\nChoose an unused address with --address"
-        ));
+        return Some(
+            message!("{address} is already an address of the interface {name}")
+                .step(step!("Choose an unused address with " {"--address"})),
+        );
     }
     // Without root, a dry run cannot try the ports.
     let (taken, error) =
         bind_ports(endpoint).err().filter(|(_, error)| error.kind() == ErrorKind::AddrInUse)?;
     let explanation = describe_bind_error(taken, &error);
     Some(match no_redirect {
-        Some(cause) => format!("{explanation}\n{cause}"),
+        Some(cause) => explanation.then(cause.message()),
         None => explanation,
     })
 }
@@ -163,19 +167,16 @@ fn listen_on_reserved_ports([http, https]: &[PortReservation; 2]) -> io::Result<
     Ok([http.listen()?, https.listen()?])
 }
 
-fn describe_bind_error(address: SocketAddr, error: &io::Error) -> String {
+fn describe_bind_error(address: SocketAddr, error: &io::Error) -> Message {
     if error.kind() != ErrorKind::AddrInUse {
-        return format!("cannot listen on {address}: {error}\nRemove the cause");
+        return message!("cannot listen on {address}: {error}").step("Remove the cause");
     }
     let port = address.port();
     let holder = port_owner::of("tcp", address);
     let holder = holder.map_or("another program".to_owned(), |holder| holder.to_string());
-    format!(
-        "port {port} of {} is in use by {holder}\n\
-         A server that listens on all addresses (0.0.0.0:{port} or [::]:{port}) blocks the gateway\n\
-         Make it listen on this machine's own addresses only, or stop it",
-        address.ip()
-    )
+    message!("port {port} of {} is in use by {holder}", address.ip())
+        .cause(format!("A server that listens on all addresses (0.0.0.0:{port} or [::]:{port}) blocks the gateway"))
+        .step("Make it listen on this machine's own addresses only, or stop it")
 }
 
 /// The commands that make an address local. As an address of `lo` it would be the machine's first address, which Podman gives to
@@ -210,7 +211,8 @@ pub(crate) fn plan_systemd_unit(
 ) -> Result<()> {
     if program.to_str().is_none_or(|path| path.contains(char::is_control)) {
         return Err(ClientError::refused(
-            "the path of djdns cannot be written in a systemd unit\nMove djdns to a path of plain text",
+            message!("the path of djdns cannot be written in a systemd unit")
+                .step("Move djdns to a path of plain text"),
         ));
     }
     let add = add_address_commands(settings.address)
@@ -345,9 +347,8 @@ pub(crate) fn run_port_helper() -> Result<()> {
     let open = || match &reserved {
         Some(reserved) => listen_on_reserved_ports(reserved)
             .map_err(|error| format!("cannot listen on {address}: {error}\nRemove the cause")),
-        None => {
-            bind_ports(endpoint).map_err(|(address, error)| describe_bind_error(address, &error))
-        }
+        None => bind_ports(endpoint)
+            .map_err(|(address, error)| describe_bind_error(address, &error).to_text()),
     };
     helper.serve(user, &open).map_err(failed)
 }

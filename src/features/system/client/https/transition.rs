@@ -197,7 +197,7 @@ impl HttpsPlanner<'_> {
         }
         match self.running.systemd {
             true => ports::plan_systemd_unit(settings, self.program, &mut plan)?,
-            false => plan.add_note(SystemAdvice::HttpsEndsWithReboot.to_string()),
+            false => plan.add_note(SystemAdvice::HttpsEndsWithReboot),
         }
         Ok(plan)
     }

@@ -1,5 +1,6 @@
 //! Plans the files that make Chromium, Firefox and the system's store trust the roots (W3).
 
+use djdns_base::util::message::message;
 use djdns_client::{ClientError, Result};
 use djdns_gateway::daemon::https::authority::LabelAuthority;
 use serde_json::{Value, json};
@@ -43,8 +44,8 @@ pub(crate) fn plan_system_store(
 ) {
     let Some((dir, ..)) = SYSTEM_TRUST_STORES.iter().find(|(dir, ..)| root.exists(dir)) else {
         return plan.add_note(
-            "this system has no known certificate store, so only browsers trust the root\n\
-             Install the package ca-certificates, then run this command again",
+            message!("this system has no known certificate store, so only browsers trust the root")
+                .step("Install the package ca-certificates, then run this command again"),
         );
     };
     for authority in authorities {
@@ -81,11 +82,13 @@ pub(crate) fn plan_chromium_policies(
             let entries: Vec<Value> = authorities.iter().map(entry).collect();
             json!({ "CACertificatesWithConstraints": entries })
         } else {
-            plan.add_note(format!(
-                "the browser with policies in {dir} will not trust the root\n\
-                 Other files there set both policies for certificates, and djdns does not override them\n\
-                 Add the root from {FIREFOX_ROOT_PATH_PREFIX}LABEL.crt to CACertificates yourself"
-            ));
+            plan.add_note(
+                message!("the browser with policies in {dir} will not trust the root")
+                    .cause("Other files there set both policies for certificates, and djdns does not override them")
+                    .step(format!(
+                        "Add the root from {FIREFOX_ROOT_PATH_PREFIX}LABEL.crt to CACertificates yourself"
+                    )),
+            );
             continue;
         };
         plan.add_file(&format!("{dir}/{CHROMIUM_POLICY_FILE}"), format!("{policy:#}\n"));
@@ -100,10 +103,14 @@ pub(crate) fn plan_firefox_policies(
     plan: &mut SetupPlan,
 ) -> Result<()> {
     let unusable = || {
-        ClientError::refused(format!(
-            "nothing was changed, because the policies of Firefox cannot be read\n\
-             {FIREFOX_POLICIES} is not JSON of the form {{\"policies\": {{…}}}}. Correct or remove it"
-        ))
+        ClientError::refused(
+            message!("nothing was changed, because the policies of Firefox cannot be read")
+                .cause(format!(
+                    "{FIREFOX_POLICIES} is not JSON of the form {{\"policies\": {{…}}}}"
+                ))
+                .step("Correct or remove it")
+                .joined(". "),
+        )
     };
     let mut policies = effective_policies(root, base).ok_or_else(unusable)?;
     let list = certificate_install_list(&mut policies).ok_or_else(unusable)?;

@@ -3,6 +3,7 @@
 use std::{fs, io, path::Path, time::Duration};
 
 use anyhow::{Context, bail};
+use djdns_base::util::message::message;
 use djdns_client::{Client, ClientError, Options, Result};
 use djdns_config::file;
 use djdns_daemon::limits::SERVICE_LOG_BYTES_MAX;
@@ -36,7 +37,7 @@ pub(crate) fn run_steps(
     steps.iter().try_for_each(|step| {
         apply_step(client, machine, step).map_err(|error| {
             let step = step.describe(&machine.layout);
-            ClientError::refused(format!("cannot {step:#}\n{error:#}"))
+            ClientError::refused(message!("cannot {step:#}").cause(format!("{error:#}")))
         })
     })
 }
@@ -114,7 +115,7 @@ fn apply_step(
             if let Err(error) = open_firewall(&layout.program_path()) {
                 let program = layout.program_path();
                 let cause = error.to_string();
-                client.show_hint(SystemAdvice::NoFirewallRule { program, cause }.to_string());
+                client.show_hint(SystemAdvice::NoFirewallRule { program, cause });
             }
         }
         InstallStep::CloseFirewall => close_firewall(),

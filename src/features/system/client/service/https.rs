@@ -15,6 +15,7 @@ mod macos;
 pub(crate) mod plan;
 mod windows;
 
+use djdns_base::util::message::{Message, message};
 use djdns_client::{Client, ClientError, Result, options::SystemOptions};
 use djdns_gateway::daemon::https::{
     authority::LabelAuthority,
@@ -197,7 +198,7 @@ pub(crate) fn enable(
     let mut done = ApplyOutcome { already: steps.is_empty(), ..ApplyOutcome::default() };
     if steps.iter().any(|step| matches!(step, HttpsSetupStep::Trust(_))) {
         done.notes.extend(
-            https_platform(machine).post_install_advice().iter().map(SystemAdvice::to_string),
+            https_platform(machine).post_install_advice().iter().map(SystemAdvice::message),
         );
     }
     if machine.root.is_real_machine() {
@@ -205,10 +206,9 @@ pub(crate) fn enable(
         // The resolver remembers that the web names had no address.
         machine.flush_caches();
     }
-    done.notes.extend(missing_route_advice(machine, &settings)?.map(|advice| advice.to_string()));
-    done.notes.extend(
-        super::check::check_resolution_with_retry(machine)?.map(|advice| advice.to_string()),
-    );
+    done.notes.extend(missing_route_advice(machine, &settings)?.map(|advice| advice.message()));
+    done.notes
+        .extend(super::check::check_resolution_with_retry(machine)?.map(|advice| advice.message()));
     report_outcome(client, &done)?;
     let labels = settings.labels();
     let address = settings.address;
@@ -223,7 +223,10 @@ pub(crate) fn plan_enable(
 ) -> Result<SystemPlan> {
     let (present, wanted, _) = prepare_enable(client, machine, https, options)?;
     let steps = plan::plan_steps(&present, Some(&wanted.settings));
-    Ok(SystemPlan { obstacle: wanted.obstacle, ..to_system_plan(machine, &steps) })
+    Ok(SystemPlan {
+        obstacle: wanted.obstacle.as_ref().map(Message::to_text),
+        ..to_system_plan(machine, &steps)
+    })
 }
 
 /// Turns https off for these labels, or for all. Returns the labels that had a root.
@@ -273,7 +276,7 @@ pub(crate) fn read_https_status(
         Ok(None) => return (None, Vec::new()),
         Err(error) => return (None, vec![error.to_string()]),
     };
-    let fault = present.diagnose_incomplete_setup().map(|advice| advice.to_string());
+    let fault = present.diagnose_incomplete_setup().map(|advice| advice.to_text());
     let Some(settings) = present.settings else { return (None, Vec::from_iter(fault)) };
     let advice = match fault {
         None if machine.root.is_real_machine() => https::daemon_problems(&settings.data_dir),
@@ -321,7 +324,7 @@ impl HttpsStepRunner<'_> {
                     HttpsSetupStep::Distrust(_) => {
                         SystemError::RootStays { step: step_text, cause }.into()
                     }
-                    _ => ClientError::refused(format!("cannot {step_text}\n{cause}")),
+                    _ => ClientError::refused(message!("cannot {step_text}").cause(cause)),
                 }
             })
         })
@@ -366,7 +369,7 @@ impl HttpsStepRunner<'_> {
                     Err(error) if self.force => {
                         let name = name.clone();
                         let cause = format!("{error:#}");
-                        self.client.show_hint(SystemAdvice::RootLeft { name, cause }.to_string());
+                        self.client.show_hint(SystemAdvice::RootLeft { name, cause });
                     }
                     result => result?,
                 }

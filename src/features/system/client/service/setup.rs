@@ -2,7 +2,8 @@
 
 use std::path::{self, Path, PathBuf};
 
-use djdns_client::{Client, ClientError, Result, session::read_env_var};
+use djdns_base::util::message::{message, step};
+use djdns_client::{Client, ClientError, Result, error::config_error, session::read_env_var};
 use djdns_config::Config;
 use djdns_os::{platform::Platform, users};
 
@@ -47,12 +48,12 @@ pub(crate) fn choose_daemon_config(
         Some(home) if name == "HOME" => Some(home.clone().into_os_string()),
         _ => read_env_var(name),
     };
-    let configured = Config::load(config_file, &env).map_err(ClientError::refused)?.data_dir;
+    let configured = Config::load(config_file, &env).map_err(config_error)?.data_dir;
     let data_dir = match named_dir.or(configured) {
         Some(dir) => check_data_dir(&dir).map(|()| dir)?,
-        None => djdns_config::default_data_dir(&env).map_err(ClientError::refused)?,
+        None => djdns_config::default_data_dir(&env).map_err(config_error)?,
     };
-    let own_file = djdns_config::own_file(&env).map_err(ClientError::refused)?;
+    let own_file = djdns_config::own_file(&env).map_err(config_error)?;
     let daemon = DaemonRunConfig {
         data_dir: path_to_argument(&data_dir)?,
         config: path_to_argument(config_file.unwrap_or(&own_file))?,
@@ -69,8 +70,10 @@ pub(crate) fn choose_daemon_config(
             .is_ok_and(|keys| canonicalize_path(&keys).starts_with(canonicalize_path(&data_dir)))
     {
         return Err(ClientError::refused(
-            "your identity keys are inside the data directory, which the service can read\n\
-             Move the keys, or choose another directory with --data-dir",
+            message!(
+                "your identity keys are inside the data directory, which the service can read"
+            )
+            .step(step!("Move the keys, or choose another directory with " {"--data-dir"})),
         ));
     }
     Ok(daemon)
@@ -88,10 +91,10 @@ fn canonicalize_path(path: &Path) -> PathBuf {
 pub(crate) fn check_data_dir(dir: &Path) -> Result<()> {
     let has_files = dir.read_dir().is_ok_and(|mut entries| entries.next().is_some());
     match has_files && djdns_datadir::is_new(dir) {
-        true => Err(ClientError::refused(format!(
-            "{} has files, but no pages\nChoose a data directory of djdns, or an empty directory",
-            dir.display()
-        ))),
+        true => Err(ClientError::refused(
+            message!("{} has files, but no pages", dir.display())
+                .step("Choose a data directory of djdns, or an empty directory"),
+        )),
         false => Ok(()),
     }
 }

@@ -60,7 +60,7 @@ pub(crate) fn collect_status(machine: &ServiceMachineState, now: u64) -> Result<
     let is_whole = state == SystemState::Enabled && advice.is_empty();
     let unresolved = if is_whole { check::check_resolution_once(machine)? } else { None };
     let mut advice: Vec<String> =
-        advice.iter().chain(&unresolved).map(SystemAdvice::to_string).collect();
+        advice.iter().chain(&unresolved).map(SystemAdvice::to_text).collect();
     if state != SystemState::Off {
         advice.extend(describe_routing_blockers(machine, &routes));
     }
@@ -108,7 +108,7 @@ pub(crate) fn describe_routing_blockers(
             machine.load_record().ok().flatten().map_or(Vec::new(), |record| record.allowed);
         obstacles.push(
             SystemAdvice::PublicNamesNotRouted { platform, domains, allowed, is_split: false }
-                .to_string(),
+                .to_text(),
         );
     }
     if !routes.taken.is_empty() {

@@ -59,7 +59,7 @@ pub(crate) fn detect_forwarding_loop(root: &FilesystemRoot) -> Option<Nameserver
 /// Tells the user of `enable` what containers get. With `is_new`, the machine has just begun to ask djdns.
 pub(crate) fn report_container_dns(client: &Client, root: &FilesystemRoot, is_new: bool) {
     if let Some(problem) = diagnose_relay(root) {
-        client.warn(problem);
+        client.warn(problem.message());
         return;
     }
 

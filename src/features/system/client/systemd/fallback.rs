@@ -11,7 +11,7 @@ use std::{
 
 use data_encoding::HEXLOWER;
 use djdns_api::text::shell_word::shell_quote;
-use djdns_base::util::sort::CompactSort;
+use djdns_base::util::{message::message, sort::CompactSort};
 use djdns_client::{ClientError, Result};
 use djdns_os::file_system;
 use sha2::{Digest, Sha256};
@@ -93,7 +93,7 @@ pub(crate) fn run_script(root: &FilesystemRoot) -> Result<bool> {
         Ok(output) => String::from_utf8_lossy(&output.stderr).trim().to_owned(),
         Err(error) => error.to_string(),
     };
-    Err(ClientError::refused(format!("cannot restore the previous nameservers\n{cause}")))
+    Err(ClientError::refused(message!("cannot restore the previous nameservers").cause(cause)))
 }
 
 /// systemd refuses the sixth start of a unit within ten seconds, and the machine would then have no resolver. This resets the count.

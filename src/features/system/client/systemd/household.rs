@@ -165,7 +165,7 @@ pub(crate) fn report_other_server(
     if let Some(problem) =
         diagnose_for_target(root, &target, server.as_ref(), OtherServerCheckMode::Always)
     {
-        client.warn(problem);
+        client.warn(problem.message());
         return SystemChange::Enabled { addresses: Vec::new(), domains: Vec::new(), already };
     }
     if let Some(server) = server {

@@ -163,24 +163,24 @@ pub(crate) fn add_service_status(
 
     let mut advice: Vec<String> = problem.iter().map(ToString::to_string).collect();
     if is_paused {
-        advice.push(SystemAdvice::Paused(Platform::Linux).to_string());
+        advice.push(SystemAdvice::Paused(Platform::Linux).to_text());
     }
     if let Some(list) = &list {
         if !is_behind && !record.may_fall_back(list) {
-            advice.push(SystemAdvice::NoFallback.to_string());
+            advice.push(SystemAdvice::NoFallback.to_text());
         }
 
         if status.points_to_djdns {
-            advice.extend(containers::advise_dns_option(root).iter().map(SystemAdvice::to_string));
+            advice.extend(containers::advise_dns_option(root).iter().map(SystemAdvice::to_text));
             advice.extend(
-                networks::repeat_network_advice(root, record).iter().map(SystemAdvice::to_string),
+                networks::repeat_network_advice(root, record).iter().map(SystemAdvice::to_text),
             );
         }
         if status.points_to_djdns && !is_behind {
             advice.extend(
                 search_domain_advice(record, &record.desired_setup(list))
                     .iter()
-                    .map(SystemAdvice::to_string),
+                    .map(SystemAdvice::to_text),
             );
         }
 
@@ -196,7 +196,7 @@ pub(crate) fn add_service_status(
                     allowed,
                     is_split: !record.is_automatic,
                 }
-                .to_string(),
+                .to_text(),
             );
         }
     }
