@@ -17,7 +17,7 @@ use djdns_governance::{machines::MachineList, presence::Presence};
 use djdns_page::{codec, name::Name};
 use serde::{Deserialize, Serialize};
 
-use super::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
+use super::update::{assign_sealing_node, drop_departed_delegates, update_sealing_node};
 use crate::{Client, Result, gone_machines, keys::ring::Keyring, signing};
 
 /// The most presences that are remembered (choice: people are in a few clubs).

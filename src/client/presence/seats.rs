@@ -21,7 +21,7 @@ use djdns_base::{
 use djdns_governance::{limits::PRESENCE_BEACONS_MAX, presence::Presence};
 use djdns_page::name::Name;
 
-use super::assign_sealing_node;
+use super::update::assign_sealing_node;
 use crate::{
     Client, ClientError, NoteKind, Result, Risk, Silent, gone_machines,
     keys::ring::Keyring,
