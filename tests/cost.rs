@@ -27,7 +27,7 @@ use djdns_api::{
     history::HistoryRow,
 };
 use djdns_base::{id::Id, time::Moment};
-use djdns_daemon::handlers::session::NodeSession;
+use djdns_handlers::session::NodeSession;
 use djdns_node::env::Environment;
 use djdns_page::name::{Name, Owner};
 use djdns_store::{disk::RealDisk, fake::FakeDisk};

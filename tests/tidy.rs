@@ -12,6 +12,7 @@ mod tidy {
     pub mod commands;
     pub mod crates;
     pub mod features;
+    pub mod handlers;
     pub mod layers;
     pub mod messages;
     pub mod os;
@@ -22,7 +23,8 @@ mod tidy {
 }
 
 use tidy::{
-    circles, client, commands, crates, features, layers, messages, os, purity, rules, shape,
+    circles, client, commands, crates, features, handlers, layers, messages, os, purity, rules,
+    shape,
     source::{self, Source},
 };
 
@@ -72,6 +74,11 @@ fn files_have_a_header_and_the_name_of_their_module() {
 #[test]
 fn the_client_has_no_clap_and_prints_nothing() {
     expect_none(client::check(&SRC));
+}
+
+#[test]
+fn no_handler_reaches_the_store() {
+    expect_none(handlers::check(&SRC));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! A change of a page as plain data: what an operation, a batch, a petition, a ballot or a presence does.
 //!
-//! `daemon::handlers::review` collects the data, and [`crate::text::change`] describes it.
+//! `handlers::review` collects the data, and [`crate::text::change`] describes it.
 
 use std::collections::BTreeSet;
 

@@ -38,9 +38,10 @@ pub struct StepJson {
 impl From<&Message> for MessagePartsJson {
     fn from(message: &Message) -> MessagePartsJson {
         let causes: Vec<&str> = message.causes().collect();
-        let steps = message
-            .steps()
-            .map(|step| StepJson { text: step.to_text(), command: step.command().map(str::to_owned) });
+        let steps = message.steps().map(|step| StepJson {
+            text: step.to_text(),
+            command: step.command().map(str::to_owned),
+        });
         MessagePartsJson {
             fact: message.fact.clone(),
             cause: (!causes.is_empty()).then(|| causes.join("\n")),
@@ -66,7 +67,10 @@ impl MessageJson {
             (_, ErrorKind::Unreachable) => "unreachable",
             (_, ErrorKind::Refused | ErrorKind::Cancelled) => "refused",
         };
-        MessageJson { code: Some(message.code().unwrap_or(class).to_owned()), parts: message.into() }
+        MessageJson {
+            code: Some(message.code().unwrap_or(class).to_owned()),
+            parts: message.into(),
+        }
     }
 }
 
@@ -79,7 +83,7 @@ mod tests {
 
     #[test]
     fn a_documented_variant_keeps_its_text_and_the_faces_get_its_steps() {
-        let said = message!("bad name"; "It is empty").step(step!("See " ["djdns names"]));
+        let said = message!("bad name"; "It is empty").step(step!("See "["djdns names"]));
         let error = ClientError::invalid(said);
         assert_eq!(
             json!(MessageJson::for_error(&error, &error.message())),

@@ -452,9 +452,11 @@ impl ServeCommand {
             &node,
             bound,
             &options,
-            |session, asked, now| {
-                read_only::serve_path(Client::new_inside_daemon(session), asked, now)
-            },
+            std::sync::Arc::new(djdns_handlers::reporter::NodeReporter {
+                console: |session, asked, now| {
+                    read_only::serve_path(Client::new_inside_daemon(session), asked, now)
+                },
+            }),
             startup,
         )?)
     }

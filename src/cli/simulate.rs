@@ -9,7 +9,7 @@ use djdns_base::util::{
 };
 use djdns_client::{ClientError, Result, input::InputLimit, session::read_env_var};
 use djdns_config::paths;
-use djdns_daemon::handlers::problems::collect_sealing_problems;
+use djdns_handlers::problems::collect_sealing_problems;
 use djdns_simulation::{
     Crowd, Outcome,
     laptops::{LaptopSimReport, PARTICIPANTS_MAX, PARTICIPANTS_MIN},

@@ -11,7 +11,7 @@ use djdns_api::{
     side_effect::SideEffect,
 };
 use djdns_base::{id::Id, key::RawKey};
-use djdns_daemon::limits::REVIEWS_MAX;
+use djdns_handlers::limits::REVIEWS_MAX;
 
 use super::{Client, ClientError, Result};
 

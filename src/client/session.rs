@@ -32,7 +32,7 @@ use djdns_base::{
 };
 use djdns_beacon::limits::BEACON_RECORD_LETTERS;
 use djdns_config::Config;
-use djdns_daemon::handlers::session::NodeSession;
+use djdns_handlers::session::NodeSession;
 use djdns_os::{clock, path_error, privileges, users};
 
 use self::daemon_link::DaemonLink;

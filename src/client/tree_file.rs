@@ -21,7 +21,7 @@ use djdns_base::{
     id::{Id, Kind},
     util::plural::format_count,
 };
-use djdns_daemon::limits::CONTROL_PART_BYTES;
+use djdns_handlers::limits::CONTROL_PART_BYTES;
 use djdns_page::{bundle, codec, genesis::Genesis};
 use schemars::JsonSchema;
 use serde::Serialize;

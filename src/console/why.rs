@@ -195,16 +195,13 @@ fn render_resolution_path(
     resolved: &LookupResult,
     explanation: &NameExplanation,
 ) -> Html {
-    let sentences = explanation.sentences(console.people);
+    let mut messages = explanation.messages(console.people, |name| display_domain(name));
     // Both the explanation and the answer say what blocks a name.
-    let mut notes = resolved.note_texts();
-    notes.retain(|note| !sentences.contains(note));
-    let reasons = html! {
-        @for line in sentences.iter().flat_map(|words| words.lines()) { p { (render_sentence(line)) } }
-        @for note in &notes { p { (render_untrusted_text(note)) } }
-    };
-    let plain =
-        sentences.iter().chain(&notes).map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    let mut notes = resolved.note_messages();
+    notes.retain(|note| !messages.contains(note));
+    messages.extend(notes);
+    let lines: Vec<String> = messages.iter().map(Message::to_text).collect();
+    let reasons = html! { @for line in lines.iter().flat_map(|text| text.lines()) { p { (render_sentence(line)) } } };
     let proofs = html! {
         @for step in &resolved.pages {
             p {
@@ -230,7 +227,7 @@ fn render_resolution_path(
                 (notice(StatusTone::Dim, &format!("{} may be out of date", page_name(step)), collapsible("Details", html! { p { (render_sentence(&why.to_string_with_names(console.people))) } })))
             }
         }
-        @if !is_settled && !plain.is_empty() { div .stack { (render_message(&plain)) } }
+        @if !is_settled && !messages.is_empty() { div .stack { @for message in &messages { (render_message(message)) } } }
         @if is_settled || !is_blank(&proofs) {
             (collapsible("Details", html! { div .stack .small .dim { @if is_settled { (reasons) } (proofs) } }))
         }

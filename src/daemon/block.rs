@@ -24,7 +24,7 @@ use djdns_os::runtime::Spawner;
 
 use self::{download::Downloader, lists::ListUpdater, pause::PauseSwitch};
 
-pub(crate) struct Blocker {
+pub struct Blocker {
     pub lists: Arc<ListUpdater>,
     pub pause: Arc<PauseSwitch>,
     /// The settings in force.
@@ -34,7 +34,7 @@ pub(crate) struct Blocker {
 impl Blocker {
     /// Gives the node the stored lists and the stored pause, and starts the timers. Must be called within the DNS runtime, before the
     /// first answer.
-    pub(crate) fn start(
+    pub fn start(
         node: &Arc<Node>,
         forward: &Forward,
         config: &Config,
@@ -72,7 +72,7 @@ impl Blocker {
         self.pause.changed.notify_one();
     }
 
-    pub(crate) fn report(&self) -> Blocking {
+    pub fn report(&self) -> Blocking {
         let mut report = lock(&self.settings).clone();
         report.lists = self.lists.report();
         report.paused_until = self.pause.until();

@@ -31,7 +31,7 @@ pub(super) async fn keep_names_current(
 }
 
 /// This machine's addresses according to the interfaces and the peers.
-pub(super) fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
+pub fn collect_address_evidence(peers: Option<&PeersService>) -> AddressEvidence {
     let outside = peers.map_or_default(PeersService::public_address_evidence);
     AddressEvidence {
         interfaces: djdns_discovery::publishable_addresses(),

@@ -261,7 +261,7 @@ impl DaemonHandle {
     }
 
     /// Settings that have no effect, and files that are left out.
-    pub(crate) fn unused_settings(&self, node: &Node) -> Vec<SettingProblem> {
+    pub fn unused_settings(&self, node: &Node) -> Vec<SettingProblem> {
         [self.unused.load().problems(node), self.asked.load().files_left_out.clone()].concat()
     }
 
@@ -276,7 +276,7 @@ impl DaemonHandle {
     }
 
     /// Reloads the configuration. Returns the problem if it is refused.
-    pub(crate) fn reload_config(&self) -> Option<Problem> {
+    pub fn reload_config(&self) -> Option<Problem> {
         self.reloader.get()?();
         lock(&self.refused).clone()
     }
@@ -286,7 +286,7 @@ impl DaemonHandle {
         let _ = self.blocker.set(blocker);
     }
 
-    pub(crate) fn blocker(&self) -> Option<&Blocker> {
+    pub fn blocker(&self) -> Option<&Blocker> {
         self.blocker.get().map(Arc::as_ref)
     }
 
@@ -296,12 +296,12 @@ impl DaemonHandle {
         let _ = self.notifier.set(notifier);
     }
 
-    pub(crate) fn notifier(&self) -> Option<&Arc<Notifier>> {
+    pub fn notifier(&self) -> Option<&Arc<Notifier>> {
         self.notifier.get()
     }
 
     /// The state of each secondary that gets NOTIFY. `None` if zone transfers are off.
-    pub(crate) fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
+    pub fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
         self.notifier()?.secondary_states()
     }
 
@@ -378,7 +378,7 @@ impl DaemonHandle {
     }
 
     /// [`DaemonHandle::follow`], which also fetches the pages that have the names of delegated servers.
-    pub(crate) fn follow_and_fetch_pages<'v>(
+    pub fn follow_and_fetch_pages<'v>(
         &self,
         view: &'v View,
         begun: Answer<'v>,
@@ -392,7 +392,7 @@ impl DaemonHandle {
     }
 
     /// A delegated server for `name` that has answered for a name outside its zone, and that name.
-    pub(crate) fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
+    pub fn find_out_of_zone_answer(&self, name: &QueryName) -> Option<(Arc<str>, Name)> {
         self.forward.find_out_of_zone_answer(name)
     }
 
@@ -415,12 +415,12 @@ impl DaemonHandle {
     }
 
     /// Validates a name and returns its chain of trust, if validation is on. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn fetch_dnssec_chain(&self, name: &QueryName) -> Option<TrustChain> {
+    pub fn fetch_dnssec_chain(&self, name: &QueryName) -> Option<TrustChain> {
         self.dns_runtime.block_on(self.forward.chain_of_trust(name))
     }
 
     /// Whether the daemon serves names by https.
-    pub(crate) fn serves_https(&self) -> bool {
+    pub fn serves_https(&self) -> bool {
         self.features.parts::<dyn ListenerFeature>().any(|feature| feature.serves_https(self))
     }
 }

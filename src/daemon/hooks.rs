@@ -1,19 +1,31 @@
-//! What the start of a daemon needs from features.
+//! What the start of a daemon needs from the handlers of calls, and from features.
 
 use std::{any::Any, net::SocketAddr, sync::Arc};
 
-use djdns_api::problem::Problem;
+use djdns_api::{control::server::Session, problem::Problem, status::NodeStatus};
 use djdns_base::features::FeatureList;
 use djdns_dns::{
     Access,
     service::{AnswerOverride, SignedMessageHandler},
 };
-use djdns_http::FeatureEndpoint;
+use djdns_http::{FeatureEndpoint, StatusProvider};
 use djdns_node::Node;
 use djdns_os::runtime::Spawner;
 use djdns_peers::handle::PeersHandle;
 
 use super::{ServeOptions, handle::DaemonHandle, live_config::LiveConfig, ports::FallbackPorts};
+
+/// Makes the reports of a daemon. The crate `handlers` implements it.
+pub trait Reporter: Send + Sync {
+    /// A session for one client of the control socket.
+    fn open_session(&self, node: Arc<Node>, daemon: Arc<DaemonHandle>) -> Box<dyn Session>;
+
+    /// The source of the status server's responses.
+    fn provide_status(&self, node: Arc<Node>, daemon: Arc<DaemonHandle>)
+    -> Arc<dyn StatusProvider>;
+
+    fn collect_status(&self, node: &Node, daemon: &DaemonHandle) -> NodeStatus;
+}
 
 /// The part of a feature in the daemon. The methods are listed in the order in which the start calls them.
 pub trait DaemonFeature: Sync {

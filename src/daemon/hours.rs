@@ -9,7 +9,7 @@ use djdns_peers::PeersService;
 use super::{handle::DaemonHandle, hourly_counts::HOUR_SECONDS};
 
 /// The counts of each hour of the last day, oldest first. The newest hour has not ended.
-pub(crate) fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
+pub fn report_last_day(daemon: &DaemonHandle, now: u64) -> Vec<HourReport> {
     let counted = daemon.witness.counted();
     let latencies = [&counted.here, &counted.cache, &counted.upstream].map(|times| LatencyTotal {
         count: times.buckets.iter().sum(),

@@ -1,9 +1,9 @@
-//! The daemon: its sockets, its start and reload, and the handlers that turn the node's state into reports and reviews.
+//! The daemon: its sockets, its start and reload, and its background work.
 //!
-//! It never has an identity key, and does not know who shows a report. The handlers also run in a command's process if no daemon runs.
+//! It never has an identity key, and neither answers a call nor makes a report.
 //!
 //! This file only connects the parts. [`djdns_dns`] answers queries, [`djdns_node`] holds the
-//! pages, `djdns_peers` keeps them in sync, and [`handlers`] answers clients of the control socket.
+//! pages, `djdns_peers` keeps them in sync, and a [`hooks::Reporter`] answers clients of the control socket.
 
 #![warn(clippy::unwrap_used, unreachable_pub)]
 
@@ -16,9 +16,10 @@ use std::{
 
 use anyhow::Context;
 use djdns_api::{
-    control::{server, server::Session},
+    control::server,
     failure::Failure,
     problem::{DaemonProblem, Problem, ProblemArea},
+    report::running::EncryptedDoors,
     status::NodeStatus,
     text::{
         error::daemon::{DEMO_ROOT_WARNING, describe_replaced_data_dir},
@@ -65,20 +66,17 @@ use crate::limits::{
 
 pub mod block;
 pub mod certificate;
-mod follower;
+pub mod follower;
 pub mod handle;
-pub mod handlers;
 pub mod hooks;
 mod hourly_counts;
-mod hours;
+pub mod hours;
 mod http;
 pub mod limits;
 pub mod live_config;
 pub mod log_buffer;
 mod log_file;
 pub mod log_output;
-#[cfg(test)]
-mod node_tests;
 mod output_queue;
 pub mod ports;
 pub mod probe;
@@ -94,9 +92,6 @@ use live_config::LiveConfig;
 use log_buffer::LogBuffer;
 use sockets::BoundSockets;
 use systemd::notify;
-
-use self::handlers::Api;
-pub(crate) use self::handlers::{session::NodeSession, status};
 
 /// The arguments and settings of `djdns serve`.
 #[derive(Clone, Debug)]
@@ -165,7 +160,7 @@ pub fn serve_until_shutdown(
     node: &Arc<Node>,
     mut bound: BoundSockets,
     options: &ServeOptions,
-    console: http::ConsoleHook,
+    reporter: Arc<dyn hooks::Reporter>,
     Startup { runtime, hangup, daemon: slot }: Startup,
 ) -> anyhow::Result<()> {
     node.set_content_max(options.config.content.bytes_max());
@@ -277,14 +272,13 @@ pub fn serve_until_shutdown(
         if let Some(endpoint) = extensions.endpoint {
             http = http.map(|http| http.with_endpoint(endpoint));
         }
-        let http =
-            http.map(|http| http::serve(node, &daemon, http, config.access.clone(), console));
+        let source = reporter.provide_status(node.clone(), daemon.clone());
+        let http = http.map(|http| http::serve(&daemon, http, config.access.clone(), source));
         let _http = http.transpose().context("serving HTTP")?;
         let served = node.clone();
         let serving_daemon = daemon.clone();
-        let new_session = move || -> Box<dyn Session> {
-            Box::new(NodeSession::new(served.clone(), Some(serving_daemon.clone())))
-        };
+        let sessions = reporter.clone();
+        let new_session = move || sessions.open_session(served.clone(), serving_daemon.clone());
         // Signals are handled before the first greeting, because a client may stop the daemon at once.
         let mut signals = SignalHandlers::listen(hangup).context("listening for signals")?;
         DISK_CALLS.start_timing(clock::monotonic_now);
@@ -303,7 +297,7 @@ pub fn serve_until_shutdown(
         let dns = addresses.clone();
         let quiet = options.quiet;
         shared.spawn_blocking(move || {
-            print_dns_addresses(Api::new(&announced, &daemon), &dns, quiet);
+            print_dns_addresses(&*reporter, &announced, &daemon, &dns, quiet);
         });
         let status = format!("answering DNS on {}", join_displayed(&addresses, " and "));
         notify::report_ready(&status);
@@ -602,10 +596,16 @@ async fn seal_when_due(node: Arc<Node>, dir_replaced: Arc<Notify>) {
 }
 
 /// Logs and prints the addresses of DNS, with a command to try.
-fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
+fn print_dns_addresses(
+    reporter: &dyn hooks::Reporter,
+    node: &Node,
+    daemon: &DaemonHandle,
+    addresses: &[SocketAddr],
+    quiet: bool,
+) {
     tracing::info!(dns = %join_displayed(addresses, " and "), "ready");
-    let status = api.node_status();
-    if (!status.resolves && status.root().is_none()) || api.node.store.is_read_only() {
+    let status = reporter.collect_status(node, daemon);
+    if (!status.resolves && status.root().is_none()) || node.store.is_read_only() {
         tracing::warn!("{}", problem::summarize_health(&status.problems));
     }
     if quiet {
@@ -616,8 +616,8 @@ fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
     }
     // Earlier warnings come first on a terminal.
     log_output::flush();
-    let of_features = hooks::features(api.node.feature_list())
-        .filter_map(|feature| feature.startup_message_line(api.daemon?))
+    let of_features = hooks::features(node.feature_list())
+        .filter_map(|feature| feature.startup_message_line(daemon))
         .collect();
     // The reader of standard output may be gone. The daemon goes on.
     let _ =
@@ -626,6 +626,17 @@ fn print_dns_addresses(api: Api<'_>, addresses: &[SocketAddr], quiet: bool) {
 
 const UNOPTIMISED_BUILD_NOTICE: &str =
     "This build is unoptimised and slow. For daily use, run `cargo install --locked --path .`";
+
+/// The addresses of DNS over TLS, HTTPS and QUIC, and the certificate to trust.
+fn describe_encrypted_doors(encrypted: &EncryptedDoors) -> Vec<String> {
+    let ways: Vec<String> = encrypted
+        .list_protocols()
+        .map(|(way, places)| format!("{way} on {}", places.join(", ")))
+        .collect();
+    let EncryptedDoors { certificate, pin, own, .. } = encrypted;
+    let trust = if *own { "clients must trust" } else { "with" };
+    vec![format!("also {}", ways.join("; ")), format!("{trust} {certificate} (pin sha256 {pin})")]
+}
 
 fn format_startup_message(
     status: &NodeStatus,
@@ -640,7 +651,7 @@ fn format_startup_message(
     if status.is_demonstration {
         lines.push(DEMO_ROOT_WARNING.to_owned());
     }
-    lines.extend(status.encrypted.iter().flat_map(|encrypted| status::encrypted_words(encrypted)));
+    lines.extend(status.encrypted.iter().flat_map(|doors| describe_encrypted_doors(doors)));
     let notices =
         problem::problems_in_areas(&status.problems, &[ProblemArea::Storage, ProblemArea::General]);
     lines.extend(notices.map(|notice| format!("note: {notice}")));

@@ -113,7 +113,7 @@ pub fn flush() {
 }
 
 /// The numbers of dropped lines.
-pub(super) fn dropped_line_counts() -> DropCounts {
+pub fn dropped_line_counts() -> DropCounts {
     QUEUE.get().map_or_default(OutputQueue::drop_counts)
 }
 

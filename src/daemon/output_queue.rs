@@ -29,7 +29,7 @@ struct OutputQueueState {
 
 /// Numbers of messages that did not fit into the queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct DropCounts {
+pub struct DropCounts {
     /// Since the start.
     pub total: u64,
     /// Since the thread last took messages. Not zero: the reader is still behind.

@@ -6,7 +6,7 @@
 //!
 //! 1. `client::pages::renew` founds the successor, and endorses it. A light copy requests endorsements with `sync::endorsements` (G17).
 //! 2. `node::successors` tracks the endorsed pages and the user's decisions, and `comparison` compares the two pages.
-//! 3. `client::pages::successors` switches when the user agrees, and `daemon::handlers::carry_over` moves what the machine has bound to the
+//! 3. `client::pages::successors` switches when the user agrees, and `handlers::carry_over` moves what the machine has bound to the
 //!    old page. A genesis does not name its predecessor, so `node::predecessors` stores it.
 
 use std::{cmp::Reverse, collections::BTreeMap};

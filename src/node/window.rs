@@ -84,6 +84,9 @@ impl SealReader<'_> {
             }
         };
         change.into_iter().for_each(&mut keep_seal);
-        self.store.read_before(&self.page, position, WINDOW_READ_BYTES, &mut keep_seal).ok().map(drop)
+        self.store
+            .read_before(&self.page, position, WINDOW_READ_BYTES, &mut keep_seal)
+            .ok()
+            .map(drop)
     }
 }

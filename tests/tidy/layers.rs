@@ -91,7 +91,6 @@ pub fn as_core(path: &[String]) -> Vec<&str> {
             return path[1..].to_vec();
         }
         ["features", feature, "calls", rest @ ..] => (&["control", "calls"], feature, rest),
-        ["features", feature, "handlers", rest @ ..] => (&["daemon", "handlers"], feature, rest),
         ["features", feature, "hooks", rest @ ..] => (&["djdns"], feature, rest),
         ["features", feature, part, rest @ ..] if is_core(part) || API_PARTS.contains(part) => {
             (&[*part], feature, rest)
@@ -105,6 +104,11 @@ pub fn as_core(path: &[String]) -> Vec<&str> {
 fn is_above(to: &str, from: &str) -> bool {
     // The network takes its WebSockets from a feature's HTTP server, though it uses the crate `http` itself.
     if (from, to) == ("http", "network") {
+        return false;
+    }
+
+    // A feature's listeners and its handlers run side by side, and serve the same reports.
+    if (from, to) == ("daemon", "handlers") {
         return false;
     }
 

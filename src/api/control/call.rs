@@ -1,6 +1,6 @@
 //! A call: a request to the node, together with the type of its reply.
 //!
-//! [`declare_calls`] defines a call once. `Client::call` sends it, and `daemon::handlers::registry` finds its one handler.
+//! [`declare_calls`] defines a call once. `Client::call` sends it, and `handlers::registry` finds its one handler.
 
 use djdns_page::codec;
 use serde::{Serialize, de::DeserializeOwned};

@@ -12,6 +12,7 @@ use crate::lookup::DnssecVerdict;
 pub(super) fn describe_validation_chain(
     verdict: &DnssecVerdict,
     zones: &[(Name, Vec<u16>)],
+    spell: fn(&Name) -> String,
 ) -> String {
     let verdict = match verdict {
         DnssecVerdict::Secure => "secure, so the answer has the AD flag".to_owned(),
@@ -28,11 +29,13 @@ pub(super) fn describe_validation_chain(
     };
     let link = |(n, (zone, keys)): (usize, &(Name, Vec<u16>))| {
         let tags = to_strings(keys).join(", ");
-        match n.checked_sub(1).map(|above| &zones[above].0) {
+        let is_root = zone.is_root();
+        let zone = spell(zone);
+        match n.checked_sub(1).map(|above| spell(&zones[above].0)) {
             None if keys.is_empty() => {
                 format!("\n{zone} counts as unsigned: its keys are not supported")
             }
-            None if !zone.is_root() => {
+            None if !is_root => {
                 format!("\n{zone} has the keys {tags}, verified by its trust anchor")
             }
             None => format!("\nthe root zone has the keys {tags}, verified by the trust anchor"),

@@ -2,7 +2,10 @@
 
 use std::fmt::{self, Display, Formatter};
 
-use djdns_base::util::people::{DisplayNames, DisplayWithNames};
+use djdns_base::util::{
+    message::{Message, message, step},
+    people::{DisplayNames, DisplayWithNames},
+};
 use djdns_page::{name::Name, record::RecordType};
 
 use super::{display_domain, shell_word::shell_quote};
@@ -11,7 +14,7 @@ use crate::{
         AnswerNote, AnswerReason, AnswerStatus, LinkProofResult, LookupPathPage, LookupResult,
         NameExplanation, ResponseCode,
     },
-    problem::InternalProblem,
+    problem::{InternalProblem, steps::RemedyStep},
     proposal::Proposal,
 };
 
@@ -69,22 +72,25 @@ impl LookupResult {
     }
 
     pub fn note_texts(&self) -> Vec<String> {
-        let text = |note: &AnswerNote| {
-            match note {
-                AnswerNote::Extended(text) => text.as_str(),
-                AnswerNote::NoPage => "no page has this name",
-                AnswerNote::MayBeAbsent => {
-                    "a light copy cannot tell whether there are names below it"
-                }
-                AnswerNote::FarWildcard => FAR_WILDCARD_NOTE,
-                AnswerNote::Offline => "`--offline` does not query upstream resolvers",
-                AnswerNote::NoDaemon => {
-                    "only a running daemon queries upstream resolvers (`djdns serve`)"
-                }
+        self.note_messages().iter().map(Message::to_text).collect()
+    }
+
+    pub fn note_messages(&self) -> Vec<Message> {
+        let describe = |note: &AnswerNote| match note {
+            AnswerNote::Extended(text) => text.as_str().into(),
+            AnswerNote::NoPage => message!("no page has this name"),
+            AnswerNote::MayBeAbsent => {
+                message!("a light copy cannot tell whether there are names below it")
             }
-            .to_owned()
+            AnswerNote::FarWildcard => FAR_WILDCARD_NOTE.into(),
+            AnswerNote::Offline => {
+                Message::default().step(step!(["--offline"] " does not query upstream resolvers"))
+            }
+            AnswerNote::NoDaemon => message!("only a running daemon queries upstream resolvers")
+                .step(step!("(" ["djdns serve"] ")").action(RemedyStep::StartDaemon))
+                .joined(" "),
         };
-        self.notes.iter().map(text).collect()
+        self.notes.iter().map(describe).collect()
     }
 }
 
@@ -116,7 +122,7 @@ impl LookupPathPage {
 
 impl NameExplanation {
     /// Why a wildcard above the name does not answer for it.
-    pub fn describe_blocked_wildcard(&self) -> Option<String> {
+    pub fn describe_blocked_wildcard(&self) -> Option<Message> {
         self.reasons.iter().find_map(|reason| match reason {
             AnswerReason::BlockedWildcard { wildcard, existing, used } => {
                 Some(describe_blocked_wildcard(wildcard, existing, used))
@@ -125,8 +131,13 @@ impl NameExplanation {
         })
     }
 
-    /// A sentence for each reason.
+    /// A sentence for each reason, with names as the DNS writes them.
     pub fn sentences(&self, people: &DisplayNames) -> Vec<String> {
+        self.messages(people, Name::to_string).iter().map(Message::to_text).collect()
+    }
+
+    /// A message for each reason. `spell` writes its names.
+    pub fn messages(&self, people: &DisplayNames, spell: fn(&Name) -> String) -> Vec<Message> {
         let is_hidden = matches!(
             self.reasons.first(),
             Some(AnswerReason::Problem(problem))
@@ -134,106 +145,118 @@ impl NameExplanation {
         );
         self.reasons
             .iter()
-            .filter_map(|reason| describe_reason(reason, &self.operations, is_hidden, people))
+            .filter_map(|reason| {
+                describe_reason(reason, &self.operations, is_hidden, people, spell)
+            })
             .collect()
     }
 }
 
-fn describe_blocked_wildcard(wildcard: &Name, existing: &Name, used: &Name) -> String {
+fn describe_blocked_wildcard(wildcard: &Name, existing: &Name, used: &Name) -> Message {
     let cause = if used == existing {
         "that name has records of its own".to_owned()
     } else {
         format!("{} is below that name", display_domain(used))
     };
-    format!(
-        "the wildcard {} does not answer at or below {}, because {cause}\n\
-         A wildcard answers only for unused names. `djdns add` gives a name records of its own",
-        display_domain(wildcard),
-        display_domain(existing)
+    message!(
+        "the wildcard {} does not answer at or below {}, because {cause}", display_domain(wildcard), display_domain(existing);
+        "A wildcard answers only for unused names"
     )
+    .step(step!(["djdns add"] " gives a name records of its own"))
+    .joined(". ")
 }
 
-pub(crate) fn describe_reason(
+fn describe_reason(
     reason: &AnswerReason,
     operations: &[Proposal],
     is_hidden: bool,
     people: &DisplayNames,
-) -> Option<String> {
+    spell: fn(&Name) -> String,
+) -> Option<Message> {
     Some(match reason {
-        AnswerReason::Unlinked { page, id } => format!(
-            "the page {page} ({0}) is stored here, but no page links to it\n\
-             Use it on this machine with `djdns page join {1} {0}`",
-            id.short(),
-            shell_quote(page)
-        ),
-        AnswerReason::Upstreams { upstreams, from } => format!(
-            "{}queries go to the upstream resolvers: {} (from {from})\n\
-             `djdns resolve NAME --trace` queries them",
+        AnswerReason::Unlinked { page, id } => {
+            let id = id.short();
+            message!("the page {} ({id}) is stored here, but no page links to it", spell(page))
+                .step(step!("Use it on this machine with " ["djdns page join {} {id}", shell_quote(page)]))
+        }
+        AnswerReason::Upstreams { upstreams, from } => message!(
+            "{}queries go to the upstream resolvers: {} (from {from})",
             if is_hidden { "" } else { "no page has this name, so " },
             upstreams.join(", ")
-        ),
-        AnswerReason::LightCopy { page, has_records } => format!(
-            "{} in the newest seal of {page}\n\
-             This is a light copy, which has no open proposals. `djdns page follow {} --whole` fetches them",
-            if *has_records { "the answer is final" } else { "there are no records for this name" },
-            shell_quote(page)
-        ),
-        AnswerReason::Delegated { zone, servers, response } => {
-            let servers: Vec<String> = servers.iter().map(ToString::to_string).collect();
-            let response =
-                response.as_ref().map(|(server, code)| format!("\n{server} responds with {code}"));
-            format!("{zone} is delegated to {}{}", servers.join(", "), response.unwrap_or_default())
+        )
+        .step(step!(["djdns resolve NAME --trace"] " queries them")),
+        AnswerReason::LightCopy { page, has_records } => {
+            let answer = if *has_records {
+                "the answer is final"
+            } else {
+                "there are no records for this name"
+            };
+            message!("{answer} in the newest seal of {}", spell(page); "This is a light copy, which has no open proposals")
+                .step(step!(["djdns page follow {} --whole", shell_quote(page)] " fetches them"))
+                .joined(". ")
         }
-        AnswerReason::ForeignRecords { server, name } => format!(
-            "the name server {server} also answers for {name}, which is outside its zone\n\
-             Such records are ignored"
+        AnswerReason::Delegated { zone, servers, response } => {
+            let servers: Vec<String> = servers.iter().map(spell).collect();
+            message!("{} is delegated to {}", spell(zone), servers.join(", ")).cause(
+                response
+                    .as_ref()
+                    .map_or_default(|(server, code)| format!("{server} responds with {code}")),
+            )
+        }
+        AnswerReason::ForeignRecords { server, name } => message!(
+            "the name server {server} also answers for {}, which is outside its zone", spell(name);
+            "Such records are ignored"
         ),
         AnswerReason::Demonstration { is_only_link: false } => {
-            "this answer is made up: it comes from the demonstration, whose keys are public"
-                .to_owned()
+            message!(
+                "this answer is made up: it comes from the demonstration, whose keys are public"
+            )
         }
         AnswerReason::Demonstration { is_only_link: true } => {
-            "only the demonstration links this page, and that link exists on no other machine"
-                .to_owned()
+            message!(
+                "only the demonstration links this page, and that link exists on no other machine"
+            )
         }
-        AnswerReason::FarWildcard => FAR_WILDCARD_NOTE.to_owned(),
-        AnswerReason::Extended(text) => text.clone(),
+        AnswerReason::FarWildcard => FAR_WILDCARD_NOTE.into(),
+        AnswerReason::Extended(text) => text.as_str().into(),
         AnswerReason::Dnssec { verdict, zones } => {
-            super::dnssec::describe_validation_chain(verdict, zones)
+            super::dnssec::describe_validation_chain(verdict, zones, spell).into()
         }
         AnswerReason::Inherited { page, owner } => {
             let what = if owner.is_wildcard() { "wildcard" } else { "delegation or DNAME at" };
-            format!("the {what} `{owner}` of {page} provides the answer for this name")
+            message!("the {what} `{owner}` of {} provides the answer for this name", spell(page))
         }
         AnswerReason::BlockedWildcard { wildcard, existing, used } => {
             describe_blocked_wildcard(wildcard, existing, used)
         }
         AnswerReason::Final { page, owner, set_by: None } => {
-            format!(
-                "the entry `{owner}` of {page} is final, and unchanged since the page was founded"
+            message!(
+                "the entry `{owner}` of {} is final, and unchanged since the page was founded",
+                spell(page)
             )
         }
         AnswerReason::Final { page, owner, set_by: Some(operation) } => {
-            format!(
-                "the entry `{owner}` of {page} is final. The operation {} set it",
+            message!(
+                "the entry `{owner}` of {} is final. The operation {} set it",
+                spell(page),
                 operation.short()
             )
         }
-        AnswerReason::NotFinal { page, owner, ttl_max } => format!(
-            "the entry `{owner}` of {page} has enough ballots, but is not final yet\n\
-             A change with more power can replace it, so answers are cached for at most {ttl_max} s"
+        AnswerReason::NotFinal { page, owner, ttl_max } => message!(
+            "the entry `{owner}` of {} has enough ballots, but is not final yet", spell(page);
+            "A change with more power can replace it, so answers are cached for at most {ttl_max} s"
         ),
-        AnswerReason::Contested { page, owner } => format!(
-            "several changes of the entry `{owner}` of {page} have enough ballots\n\
-             The change with the most approving power is served. In a tie, the smaller id wins"
+        AnswerReason::Contested { page, owner } => message!(
+            "several changes of the entry `{owner}` of {} have enough ballots", spell(page);
+            "The change with the most approving power is served. In a tie, the smaller id wins"
         ),
-        AnswerReason::NoEntry { page, owner } => format!("{page} has no entry `{owner}`"),
+        AnswerReason::NoEntry { page, owner } => message!("{} has no entry `{owner}`", spell(page)),
         AnswerReason::Operation { index, roster_of } => {
             let Proposal { id, subject, state, cause, .. } = operations.get(*index)?;
             let of = roster_of
                 .as_ref()
-                .map(|page| format!("proposed change to the participants of {page}: "));
-            format!(
+                .map(|page| format!("proposed change to the participants of {}: ", spell(page)));
+            message!(
                 "{}{} ({}): {}: {}",
                 of.unwrap_or_default(),
                 id.short(),
@@ -243,11 +266,11 @@ pub(crate) fn describe_reason(
             )
         }
         AnswerReason::Stale { page, reason } => {
-            format!("{page} may be out of date: {}", reason.to_string_with_names(people))
+            message!("{} may be out of date: {}", spell(page), reason.to_string_with_names(people))
         }
         AnswerReason::LinkNotFinal { page } => {
-            format!("the link from {page} to the next page is not final yet")
+            message!("the link from {} to the next page is not final yet", spell(page))
         }
-        AnswerReason::Problem(problem) => problem.to_string_with_names(people),
+        AnswerReason::Problem(problem) => problem.message(people),
     })
 }

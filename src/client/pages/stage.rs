@@ -4,7 +4,7 @@ use djdns_api::{
     control::calls,
     report::{ImportReport, PageSummary},
 };
-use djdns_daemon::limits::CONTROL_PART_BYTES;
+use djdns_handlers::limits::CONTROL_PART_BYTES;
 use djdns_page::entry::Rdata;
 
 use crate::{Client, Result};

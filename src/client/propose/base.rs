@@ -5,13 +5,13 @@
 
 use djdns_api::{control::calls, draft::Draft, plan::NextSealEffects};
 use djdns_base::{key::SecretKey, util::message::message};
-use djdns_daemon::limits::BASE_SEAL_TIMEOUT;
 use djdns_governance::{
     limits::BASE_SEAL_AGE_MAX,
     machines::{MachineLane, MachineList},
     operation::Track,
     statement::{Body, Statement},
 };
+use djdns_handlers::limits::BASE_SEAL_TIMEOUT;
 use djdns_os::clock;
 
 use crate::{Client, Result, limits::BASE_SEAL_POLL_INTERVAL, signing};

@@ -1,6 +1,9 @@
 //! A submitted form: its fields, its equivalent command, and why it may be refused.
 
-use std::sync::{Arc, Mutex};
+use std::{
+    any::Any,
+    sync::{Arc, Mutex},
+};
 
 use djdns_base::util::message::{Message, ToMessage};
 use djdns_client::{
@@ -76,9 +79,16 @@ pub trait FieldErrorExt<T> {
     fn at_field(self, field: &'static str) -> Result<T, FormRefusal>;
 }
 
-impl<T, E: ToMessage> FieldErrorExt<T> for Result<T, E> {
+impl<T, E: ToMessage + Any> FieldErrorExt<T> for Result<T, E> {
     fn at_field(self, field: &'static str) -> Result<T, FormRefusal> {
-        self.map_err(|error| FormRefusal::for_field(field, error))
+        self.map_err(|error| {
+            // A client's error has `Display`, which would turn its steps into words.
+            let of_client = (&error as &dyn Any).downcast_ref::<ClientError>();
+            FormRefusal::for_field(
+                field,
+                of_client.map_or_else(|| error.to_message(), ClientError::message),
+            )
+        })
     }
 }
 

@@ -31,7 +31,7 @@ use super::{
 };
 use crate::limits::{BLOCK_FILE_INTERVAL, BLOCK_FILE_WAITED_BYTES_MAX, BLOCK_URL_INTERVAL};
 
-pub(crate) struct ListUpdater {
+pub struct ListUpdater {
     downloader: Downloader,
     proxy: Mutex<Option<ProxyUrl>>,
     /// In the order of the settings. Its lock is taken last, and only for a moment.
@@ -126,7 +126,7 @@ impl ListUpdater {
     }
 
     /// Updates all lists now, and returns when their new versions are in use.
-    pub(crate) fn update_all(&self) -> Vec<BlockList> {
+    pub fn update_all(&self) -> Vec<BlockList> {
         self.run_round(Trigger::User);
         self.changed.notify_one();
         self.report()
@@ -135,7 +135,7 @@ impl ListUpdater {
     /// Fetches and stores a list that the settings are about to name, so that a bad list is never saved in them.
     ///
     /// If they never name it, a later reload deletes the file.
-    pub(crate) fn prepare(&self, source: &ListSource) -> BlockList {
+    pub fn prepare(&self, source: &ListSource) -> BlockList {
         let entry = Mutex::new(Entry::new(source.clone()));
         run_at_low_priority(&|| {
             self.update_list(source, Trigger::Addition);
@@ -160,7 +160,7 @@ impl ListUpdater {
         entry
     }
 
-    pub(super) fn report(&self) -> Vec<BlockList> {
+    pub fn report(&self) -> Vec<BlockList> {
         lock(&self.entries).iter().map(Entry::report).collect()
     }
 

@@ -14,7 +14,7 @@ use tokio::{sync::Notify, time::timeout};
 
 use super::schedule::Pause;
 
-pub(crate) struct PauseSwitch {
+pub struct PauseSwitch {
     node: Arc<Node>,
     pause: Mutex<Option<Pause>>,
     /// Makes the timer read the pause and the clock again.
@@ -32,7 +32,7 @@ impl PauseSwitch {
     }
 
     /// Begins a pause, in place of any other. Returns its end.
-    pub(crate) fn start(&self, duration: Duration) -> Result<Timestamp, BlockError> {
+    pub fn start(&self, duration: Duration) -> Result<Timestamp, BlockError> {
         if duration.as_secs() == 0 || duration > BLOCK_PAUSE_MAX {
             return Err(BlockError::PauseDuration);
         }
@@ -45,7 +45,7 @@ impl PauseSwitch {
     }
 
     /// Returns whether there was a pause.
-    pub(crate) fn resume(&self) -> bool {
+    pub fn resume(&self) -> bool {
         let mut pause = lock(&self.pause);
         let was_paused = pause.is_some();
         if was_paused {

@@ -27,7 +27,7 @@ impl DaemonHandle {
     }
 
     /// Says which resolvers get a name of the home. `None` if the name goes to the upstreams.
-    pub(crate) fn explain_home_name(&self, name: &QueryName) -> Option<AnswerReason> {
+    pub fn explain_home_name(&self, name: &QueryName) -> Option<AnswerReason> {
         let resolvers = to_strings(self.forward.home_resolvers(name));
         if resolvers.is_empty() {
             return None;
@@ -36,7 +36,7 @@ impl DaemonHandle {
     }
 
     /// Says how to give consent, if the network's resolver would then get this name.
-    pub(crate) fn explain_missing_consent(&self, name: &QueryName) -> Option<AnswerReason> {
+    pub fn explain_missing_consent(&self, name: &QueryName) -> Option<AnswerReason> {
         let resolvers = to_strings(self.forward.resolvers_needing_consent_for(name));
         if resolvers.is_empty() {
             return None;
@@ -45,7 +45,7 @@ impl DaemonHandle {
     }
 
     /// Says whether DNS64 makes the IPv6 addresses of a name. Blocks as [`DaemonHandle::follow`] does.
-    pub(crate) fn explain_dns64(&self, name: &QueryName) -> Option<AnswerReason> {
+    pub fn explain_dns64(&self, name: &QueryName) -> Option<AnswerReason> {
         Some(match self.dns_runtime.block_on(self.forward.check_dns64_use(name))? {
             Dns64Use::Synthesized(nat64) => {
                 let prefixes = to_strings(&nat64.prefixes);

@@ -24,7 +24,7 @@ const PORTAL_ENDED_MESSAGE: &str = "portal mode has ended";
 
 impl DaemonHandle {
     /// Turns portal mode on or off. Returns the mode if it is on afterwards.
-    pub(crate) fn change_portal_mode(
+    pub fn change_portal_mode(
         &self,
         change: PortalChange,
     ) -> Result<Option<PortalMode>, PortalError> {

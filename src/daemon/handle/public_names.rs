@@ -17,7 +17,7 @@ use super::{ClockReading, DaemonHandle, UpstreamSettings};
 
 impl DaemonHandle {
     /// The problems of the upstream resolvers, the worst first.
-    pub(crate) fn upstream_problems(&self) -> Vec<Problem> {
+    pub fn upstream_problems(&self) -> Vec<Problem> {
         let settings = self.upstreams_in_use();
         let faults = self.forward.validation_faults();
         let mut problems =
@@ -34,7 +34,7 @@ impl DaemonHandle {
     }
 
     /// Whether answers are validated by DNSSEC now.
-    pub(crate) fn is_validating_dnssec(&self) -> bool {
+    pub fn is_validating_dnssec(&self) -> bool {
         self.upstreams_in_use().validates
     }
 

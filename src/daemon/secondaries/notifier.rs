@@ -123,7 +123,7 @@ impl Notifier {
     }
 
     /// The state of each secondary. `None` if zone transfers are off.
-    pub(crate) fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
+    pub fn secondary_states(&self) -> Option<Vec<SecondaryState>> {
         let rules = self.transfers.rules()?;
         let now = read_clocks();
         let mut states = self.secondaries().all_states(now, rules.key());

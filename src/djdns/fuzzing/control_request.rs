@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 #[cfg(test)]
-pub(super) use djdns_daemon::handlers::registry::fuzz::seeds;
-use djdns_daemon::handlers::registry::{Handlers, fuzz};
+pub(super) use djdns_handlers::registry::fuzz::seeds;
+use djdns_handlers::registry::{Handlers, fuzz};
 
 use crate::FEATURES;
 

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use djdns_daemon::handlers::registry::Handlers;
+use djdns_handlers::registry::Handlers;
 
 use crate::FEATURES;
 

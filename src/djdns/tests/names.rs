@@ -16,14 +16,14 @@ use djdns_api::{
     text::problem::problems_in_areas,
 };
 use djdns_base::{id::Id, util::plural::to_strings};
-use djdns_daemon::handlers::{
-    Api,
-    names::{claim_name, find_problems, release_name, report_claim, set_address_following},
-};
 use djdns_governance::{
     petition::{Petition, PetitionBody},
     presence::Presence,
     statement::{Body, Statement},
+};
+use djdns_handlers::{
+    Api,
+    names::{claim_name, find_problems, release_name, report_claim, set_address_following},
 };
 use djdns_node::{
     Node, addresses,

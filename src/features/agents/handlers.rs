@@ -12,8 +12,8 @@ use djdns_base::{
         sort::CompactSort,
     },
 };
-use djdns_daemon::handlers::{Api, registry::Handlers};
 use djdns_governance::Governance;
+use djdns_handlers::{Api, registry::Handlers};
 use djdns_node::Node;
 use djdns_os::{control_socket, permissions, users};
 use djdns_page::name::{Name, Owner, to_ascii};

@@ -15,10 +15,8 @@ use djdns_cli::{
 };
 use djdns_client::{Client, ClientError, hooks::ClientFeature};
 use djdns_console::{Console, hooks::ConsoleFeature};
-use djdns_daemon::{
-    handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
-    hooks::{DaemonFeature, DaemonParts},
-};
+use djdns_daemon::hooks::{DaemonFeature, DaemonParts};
+use djdns_handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers};
 use djdns_mcp::tools::{Tool, ToolFeature};
 use djdns_network::Peer;
 use djdns_node::{

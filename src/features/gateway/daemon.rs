@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use crate::http::ReadAheadGuard;
+use crate::http::{NameAbsence, ReadAheadGuard};
 use anyhow::bail;
 use arc_swap::ArcSwap;
 use async_trait::async_trait;
@@ -16,9 +16,10 @@ use djdns_api::{
     problem::{BindFailure, Problem, ProblemKind},
 };
 use djdns_base::id::Id;
-use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_daemon::handle::DaemonHandle;
 use djdns_dns::{Access, Fetch, MissingPage};
 use djdns_governance::{State, operation::Register};
+use djdns_handlers::Api;
 use djdns_http::RunningServer;
 use djdns_node::{Node, select};
 use djdns_os::{runtime::spawn_blocking, sockets::is_address_missing};
@@ -48,7 +49,6 @@ use super::{
     },
     notice::GatewayNotice,
 };
-use crate::http::NameAbsence;
 
 mod guesses;
 pub mod https;

@@ -8,10 +8,8 @@ use djdns_api::{
     failure::Failure,
     trace::{WebTarget, WebTargetKind},
 };
-use djdns_daemon::{
-    handle::DaemonHandle,
-    handlers::{Api, registry::Handlers},
-};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::{Api, registry::Handlers};
 use djdns_page::name::Name;
 use djdns_services::ServiceTarget;
 use djdns_sites::SitePart;

@@ -34,11 +34,11 @@ use djdns_console::{
 use djdns_daemon::{
     ServeOptions,
     handle::{DaemonHandle, ListenerFeature},
-    handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
     hooks::{DaemonFeature, DaemonParts, FeatureSockets, ListenerExtensions},
     ports::{FallbackPorts, ListenerTransport},
 };
 use djdns_dns::Access;
+use djdns_handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers};
 use djdns_music::cli::PlayerServer;
 use djdns_node::{
     Node,

@@ -9,10 +9,8 @@ use djdns_api::{
     text::error::peer::describe_peers_off,
 };
 use djdns_base::{id::Id, util::message::message};
-use djdns_daemon::{
-    handle::DaemonHandle,
-    handlers::{Api, registry::Handlers},
-};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::{Api, registry::Handlers};
 use djdns_node::{Node, Progress};
 use djdns_page::rdata::Track;
 use djdns_peers::{PeersService, content::download::DownloadError};

@@ -30,12 +30,12 @@ use djdns_console::{
 use djdns_content::claims::StorageOffer;
 use djdns_daemon::{
     ServeOptions,
-    handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
     hooks::{DaemonFeature, DaemonParts, FeatureSockets},
     ports::FallbackPorts,
 };
 use djdns_dns::Access;
 use djdns_governance::Governance;
+use djdns_handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers};
 use djdns_http::Http;
 use djdns_node::{
     Node,

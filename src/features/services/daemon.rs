@@ -18,7 +18,8 @@ use djdns_api::{
     trace::{MachineState, ServiceMachine},
 };
 use djdns_base::util::message::{Message, message};
-use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::Api;
 use djdns_node::Node;
 use djdns_os::control_socket;
 use djdns_page::name::Name;

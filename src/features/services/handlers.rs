@@ -11,8 +11,8 @@ use djdns_api::{
     features::services::{share::Share, visit::ServiceFault},
     problem::{InternalProblem, Problem, ProblemKind, Remedy, RestoreStep},
 };
-use djdns_daemon::handlers::{Api, registry::Handlers, resolve};
 use djdns_governance::Governance;
+use djdns_handlers::{Api, registry::Handlers, resolve};
 use djdns_node::select;
 use djdns_os::clock;
 use djdns_page::{name::Name, record::RecordType};

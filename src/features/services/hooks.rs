@@ -19,11 +19,9 @@ use djdns_console::{
     hooks::ConsoleFeature,
     server::submission::{FormParseResult, FormRefusal, FormSubmission},
 };
-use djdns_daemon::{
-    handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
-    hooks::{DaemonFeature, DaemonParts},
-};
+use djdns_daemon::hooks::{DaemonFeature, DaemonParts};
 use djdns_governance::Governance;
+use djdns_handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers};
 use djdns_network::{Network, hooks::NetworkFeature};
 use djdns_node::{
     Node,

@@ -19,11 +19,9 @@ use djdns_api::{
     totals::ChangeCounts,
 };
 use djdns_base::{id::Id, util::sort::CompactSort};
-use djdns_daemon::{
-    handle::DaemonHandle,
-    handlers::{Api, entry_version::find_records_at_version, registry::Handlers},
-};
+use djdns_daemon::handle::DaemonHandle;
 use djdns_governance::{Governance, State, operation::Change};
+use djdns_handlers::{Api, entry_version::find_records_at_version, registry::Handlers};
 use djdns_page::{change::ChangeKind, rdata::SiteRecord};
 use djdns_web::host;
 use futures_util::future::{OptionFuture, join, join_all};

@@ -24,15 +24,13 @@ use djdns_console::{
     server::submission::{FormParseResult, FormSubmission},
 };
 use djdns_content::budget::StoredItem;
-use djdns_daemon::{
-    handlers::{
-        Api,
-        hooks::{EarlierChange, HandlerFeature},
-        registry::Handlers,
-    },
-    hooks::{DaemonFeature, DaemonParts},
-};
+use djdns_daemon::hooks::{DaemonFeature, DaemonParts};
 use djdns_governance::Governance;
+use djdns_handlers::{
+    Api,
+    hooks::{EarlierChange, HandlerFeature},
+    registry::Handlers,
+};
 use djdns_node::{Node, hooks::NodeFeature, state::NodeState};
 use djdns_page::name::Name;
 use djdns_peers::hooks::PeerFeature;

@@ -6,10 +6,8 @@ use djdns_api::{
     failure::Failure,
     grants::{GrantHolder, GrantedRight},
 };
-use djdns_daemon::{
-    handle::DaemonHandle,
-    handlers::{Api, grants::GrantSearch, registry::Handlers},
-};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::{Api, grants::GrantSearch, registry::Handlers};
 use djdns_page::{credential::Credential, name::Name, record::RecordType};
 
 use super::{

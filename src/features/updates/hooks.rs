@@ -8,10 +8,8 @@ use djdns_cli::{
     hooks::{CliFeature, CommandSet},
 };
 use djdns_client::{SecretText, hooks::ClientFeature, secrets::SecretKind};
-use djdns_daemon::{
-    handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers},
-    hooks::{DaemonFeature, ListenerExtensions},
-};
+use djdns_daemon::hooks::{DaemonFeature, ListenerExtensions};
+use djdns_handlers::{Api, grants::GrantSearch, hooks::HandlerFeature, registry::Handlers};
 use djdns_node::{
     Node,
     hooks::{AccessFile, NodeFeature},

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::support::daemon::Home;
 
-pub const SOURCE: &str = "src/daemon/http.rs";
+pub const SOURCE: &str = "src/handlers/status_server.rs";
 
 const INTRODUCTION: &str = "\
 # Metrics

@@ -57,8 +57,6 @@ fn forget_page(client: &mut Client, page: &str, force: bool) -> Result<String, F
     if let Some(page) = djdns_client::Id::from_hex(page) {
         client.forget_return(page);
     }
-    let name = forgotten
-        .name
-        .map_or("the page".to_owned(), |name| strip_root_dot(&name.to_string()).to_owned());
+    let name = forgotten.name.map_or("the page".to_owned(), djdns_api::text::display_domain);
     Ok(format!("You removed {name} from this machine."))
 }

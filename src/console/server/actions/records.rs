@@ -188,12 +188,16 @@ pub fn check_web_name(
     if Id::from_hex(page).is_some_and(|page| page != place.page) {
         let elsewhere = format!(
             "on this machine, {} belongs to another page. Choose another name, or trust this page first",
-            strip_root_dot(&name)
+            to_unicode_name(strip_root_dot(&name))
         );
         return Err(FormRefusal::for_field("owner", elsewhere));
     }
-    record_fields::check_type_conflicts(rtype, &place.sets, strip_root_dot(&name))
-        .at_field("owner")?;
+    record_fields::check_type_conflicts(
+        rtype,
+        &place.sets,
+        &to_unicode_name(strip_root_dot(&name)),
+    )
+    .at_field("owner")?;
     Ok(place.sets)
 }
 
@@ -222,6 +226,7 @@ pub(super) fn confirm_change(
     let records: Vec<String> =
         records.map(|record| format!("{} {}", record.label, record.value)).collect();
 
+    let name = to_unicode_name(name);
     let facts = format!(
         "the name {name} {state}\nIt has: {}",
         format_first_names(records.iter().map(String::as_str))

@@ -5,7 +5,7 @@ use djdns_api::{
     problem::{InternalProblem, Problem},
 };
 use djdns_base::key::PublicKey;
-use djdns_daemon::handlers::{Api, grants::GrantSearch};
+use djdns_handlers::{Api, grants::GrantSearch};
 
 use crate::{
     node::{agents_listed_in_pages, has_agents, recorded_node, with_agents},

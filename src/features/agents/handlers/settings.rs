@@ -2,7 +2,7 @@
 
 use djdns_api::failure::Failure;
 use djdns_base::util::message::message;
-use djdns_daemon::handlers::registry::Handlers;
+use djdns_handlers::registry::Handlers;
 use djdns_node::Node;
 
 use super::{Capability, RequestingUser, authorize_program, find_owned_agent, update_agents};

@@ -6,7 +6,7 @@ pub(crate) mod view;
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
 use djdns_config::gateway::public::PublicSettings;
-use djdns_daemon::handlers::Api;
+use djdns_handlers::Api;
 use djdns_music::node::shelf_for_pages;
 use djdns_os::runtime::spawn_blocking_with_permit;
 use djdns_page::name::Name;

@@ -4,7 +4,7 @@ use djdns_api::{
     grants::{GrantHolder, GrantProblem, GrantedRight},
     problem::{InternalProblem, Problem},
 };
-use djdns_daemon::handlers::{Api, grants::GrantSearch};
+use djdns_handlers::{Api, grants::GrantSearch};
 
 use crate::node::{
     passes::{gateway_scope, valid_pass_bearers},

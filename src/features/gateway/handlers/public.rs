@@ -6,7 +6,8 @@ use djdns_api::{
     features::gateway::{GatewayProblem, UncertifiableHost},
     problem::{BindFailure, InternalProblem, Problem},
 };
-use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::Api;
 use djdns_page::name::Name;
 use djdns_web::WebDestination;
 

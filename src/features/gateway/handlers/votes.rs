@@ -2,7 +2,7 @@
 
 use djdns_api::{failure::Failure, news::NewsKind, sentence::ChangeReview};
 use djdns_base::{id::Id, util::people::DisplayNames};
-use djdns_daemon::handlers::{Api, keys, news, review};
+use djdns_handlers::{Api, keys, news, review};
 use djdns_page::name::Name;
 
 use crate::{limits::passes::START_PAGE_VOTES_MAX, pass::PassBearer};

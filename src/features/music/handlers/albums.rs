@@ -3,12 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use djdns_base::{id::Id, key::RawKey, util::sort::CompactSort};
-use djdns_daemon::{handlers::Api, limits::CONTROL_PART_BYTES};
 use djdns_governance::{
     Governance, Proposal, State,
     ballot::Choice,
     operation::{Change, Register},
 };
+use djdns_handlers::{Api, limits::CONTROL_PART_BYTES};
 use djdns_page::{name::Owner, record::RecordType};
 use djdns_store::content::{ContentStore, Pin};
 

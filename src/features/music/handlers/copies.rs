@@ -9,7 +9,7 @@ use djdns_content::{
     claims::FileClaim,
     replicas::{Keep, share, share::ReplicaHolder},
 };
-use djdns_daemon::handlers::{Api, registry::Handlers};
+use djdns_handlers::{Api, registry::Handlers};
 use djdns_store::content::Pin;
 
 use crate::{

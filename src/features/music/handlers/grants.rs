@@ -1,7 +1,7 @@
 //! Reports the password for music players as a grant.
 
 use djdns_api::grants::{GrantHolder, GrantedRight};
-use djdns_daemon::handlers::{Api, grants::GrantSearch};
+use djdns_handlers::{Api, grants::GrantSearch};
 use djdns_store::files::PLAYER_PASSWORD;
 
 pub(crate) fn collect_local_grants(api: Api<'_>, search: &mut GrantSearch<'_>) {

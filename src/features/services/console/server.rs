@@ -78,7 +78,7 @@ fn apply_share(
             )
         };
         client.require_consent(
-            &Risk::new(format!("{facts}\n`{}`", share.to_command_line()), question),
+            &Risk::new(Message::new(facts).step(step!(["{}", share.to_command_line()])), question),
             false,
         )?;
     }

@@ -5,7 +5,7 @@ use djdns_api::{
     problem::{InternalProblem, Problem, Remedy},
 };
 use djdns_base::key::PublicKey;
-use djdns_daemon::handlers::{
+use djdns_handlers::{
     Api,
     grants::{GrantSearch, entries_with_type},
 };

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use djdns_api::trace::{MachineState, ServiceMachine};
 use djdns_base::key::PublicKey;
-use djdns_daemon::handlers::{Api, quorum::NodeAttendance};
 use djdns_governance::{Governance, operation::Register};
+use djdns_handlers::{Api, quorum::NodeAttendance};
 use djdns_node::Node;
 
 use super::shares;

@@ -13,7 +13,8 @@ use djdns_api::{
     features::services::{share::Share, visit::ServiceFault},
 };
 use djdns_base::util::backoff::Backoff;
-use djdns_daemon::{handle::DaemonHandle, handlers::Api};
+use djdns_daemon::handle::DaemonHandle;
+use djdns_handlers::Api;
 use djdns_node::Node;
 use djdns_os::{clock, runtime::Spawner};
 use futures_util::{StreamExt, stream};

@@ -7,7 +7,7 @@ use std::{
 
 use djdns_api::timeline::ProposedEntry;
 use djdns_base::id::Id;
-use djdns_daemon::handlers::{Api, hooks::EarlierChange};
+use djdns_handlers::{Api, hooks::EarlierChange};
 use djdns_node::Node;
 use djdns_page::{delta::find_record_set, entry::RecordSet, rdata::SiteRecord, record::RecordType};
 

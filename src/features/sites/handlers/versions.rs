@@ -5,11 +5,11 @@
 
 use djdns_api::failure::Failure;
 use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
-use djdns_daemon::handlers::{Api, plan::locate_record};
 use djdns_governance::{
     Governance,
     operation::{Change, Register},
 };
+use djdns_handlers::{Api, plan::locate_record};
 use djdns_node::Node;
 use djdns_page::{
     entry::Rdata,

@@ -13,7 +13,7 @@ use super::{ChangeDescriber, FinalGroup, FinalSeal, build_final_change, load_ope
 use crate::{
     Api, absences,
     limits::{REVIEW_ENDED_OPERATIONS_MAX, UNSEEN_CHANGES_READ_MAX, UNSEEN_PAGES_MAX},
-    news::decisions::is_notable,
+    news::decisions::find_name_owner,
     review::pages_with_participants,
 };
 
@@ -144,7 +144,14 @@ impl ReadingMember<'_> {
         }
 
         for operation in &group.operations {
-            if records.proposal(operation)?.is_none_or(|record| is_notable(page, &record)) {
+            let Some(record) = records.proposal(operation)? else { return Ok(true) };
+
+            // A citation is only its voter's claim.
+            let is_update = record.request.is_some_and(|citation| {
+                citation.from_owner == Some(true)
+                    && find_name_owner(page, &record.statement) == Some(citation.requester)
+            });
+            if !is_update {
                 return Ok(true);
             }
         }
