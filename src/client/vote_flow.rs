@@ -52,6 +52,7 @@ impl Client {
                 id: None,
                 text: summary.line(reader),
                 link: None,
+                message: None,
             }));
 
             let club = build_news(standing);

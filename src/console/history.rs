@@ -258,6 +258,11 @@ fn event_row(console: &Console<'_>, event: &HistoryRow, reviews: &ReviewsById) -
     };
     let in_words = |contents: &HistoryRowContents| match contents {
         HistoryRowContents::Operation { subject, .. } => Some(subject.in_plain_words(people)),
+        HistoryRowContents::Founding { name, participants } => Some(format!(
+            "{} was founded with {}",
+            display_page_name(name),
+            format_count(*participants, "member")
+        )),
         _ => None,
     };
     let applied = event.seal.as_ref().map_or(&[][..], |seal| &seal.applied);

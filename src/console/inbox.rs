@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use djdns_api::text::spelling::to_unicode_name;
 use djdns_api::{
     petition::RequestProgress,
     proposal::VotedProposals,
@@ -311,7 +312,7 @@ fn render_own_request(console: &mut Console<'_>, one: &Petition) -> Html {
     let title = html! {
         @match reviews.get(one.id) {
             Some(review) => { "You asked " (voice.render_proposal_purpose(review)) }
-            None => { "You asked to " (render_untrusted_text(&one.describe_goal())) }
+            None => { "You asked to " (render_untrusted_text(&one.describe_goal_with(to_unicode_name))) }
         }
     };
     let about = html! {

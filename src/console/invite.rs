@@ -9,7 +9,7 @@ use maud::{Html, html};
 use qrcode::{Color, EcLevel, QrCode};
 
 use super::{
-    Console, applicants, markup::StatusTone, message::render_message, ui, ui::equivalent_command,
+    Console, applicants, markup::StatusTone, message::render_text, ui, ui::equivalent_command,
     welcome,
 };
 
@@ -39,7 +39,7 @@ pub(crate) fn render_invite_section(console: &mut Console<'_>, page: &PageSummar
         // The daemon sends the notice only once, so updates must not remove it.
         div #dht-notice data-keep {
             @if let Some(notice) = notice {
-                (ui::notice(StatusTone::Dim, "", render_message(&notice)))
+                (ui::notice(StatusTone::Dim, "", render_text(&notice)))
             }
         }
         @if daemon_runs && !has_address {

@@ -16,7 +16,7 @@ pub(crate) fn render_name_notices(console: &mut Console<'_>) -> Html {
             @let tone = if notice.is_loss() { StatusTone::Notice } else { StatusTone::Dim };
             @let key = format!("{} {}", notice.kind, notice.id.as_deref().unwrap_or_default());
             (console.render_dismissible(&key, ui::notice(tone, "", html! {
-                (render_message(&notice.text))
+                @if let Some(message) = &notice.message { (render_message(message)) }
                 @if notice.is_loss() { div .buttons { a .button .secondary .small href="pages" { "Show the clubs" } } }
             })))
         }

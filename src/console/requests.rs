@@ -1,5 +1,6 @@
 //! The waiting requests of one page as a list, in which a moderator filters them and decides many at once.
 
+use djdns_api::text::spelling::to_unicode_name;
 use djdns_api::{petition::mark::TriageMark, sentence::ChangeReview, text::request};
 use djdns_client::{Petition, PetitionList, Result, moderation::RequestFilter};
 use maud::{Html, html};
@@ -111,7 +112,7 @@ fn render_request_row(
     is_checked: Option<bool>,
 ) -> Html {
     let sentence = review.map_or_else(
-        || render_untrusted_text(&request.describe_goal()),
+        || render_untrusted_text(&request.describe_goal_with(to_unicode_name)),
         |review| voice.render_proposal_sentence(review),
     );
     // The badge says enough about a routine request.

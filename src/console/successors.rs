@@ -18,7 +18,7 @@ use super::{
         StatusTone, build_url, format_count, render_timestamp, render_untrusted_text, sanitize,
         strip_root_dot,
     },
-    message::render_message,
+    message::{render_message, render_text},
     proposals::hidden_field,
     ui::{self, equivalent_command},
 };
@@ -141,7 +141,7 @@ fn render_successor_card(card: &SuccessorCard, form: Html) -> Html {
     let body = html! {
         @for lines in card.lines.chunk_by(|line, next| matches!((line, next), (CardLine::Record(_), CardLine::Record(_)))) {
             @match &lines[0] {
-                CardLine::Fact(fact) => { (render_message(fact)) }
+                CardLine::Fact(fact) => { (render_text(fact)) }
                 CardLine::Warning(warning) => { (ui::notice(StatusTone::Notice, "", render_message(warning))) }
                 CardLine::Record(_) => {
                     // A forged record is the reason not to follow, so the fold is open.

@@ -7,6 +7,7 @@ use djdns_api::{
     },
     uninstall::{Installation, InstalledItem, InstalledItemKind},
 };
+use djdns_base::util::message::Message;
 use djdns_client::Result;
 use djdns_os::platform::Platform;
 use maud::{Html, html};
@@ -99,7 +100,7 @@ fn render_item_rows(items: &[&InstalledItem]) -> Html {
                 @let title = if item.kind == InstalledItemKind::Nameserver { item.title().to_owned() } else { capitalize(item.title()) };
                 (ui::row(html! {}, html! { (title) }, html! {
                     @if let Some(path) = &item.path { code { (render_untrusted_text(&path.to_string_lossy())) } }
-                    @if let Some(remedy) = item.remedy() { (render_message(&format!("You have to do this yourself.\n{remedy}"))) }
+                    @if let Some(remedy) = item.remedy() { (render_message(&Message::new("You have to do this yourself").step(remedy))) }
                 }, html! {}))
             }
         }

@@ -8,7 +8,10 @@ use djdns_api::{
     },
     text::{display_domain, record_kinds},
 };
-use djdns_base::{time::lasted, util::people::DisplayWithNames};
+use djdns_base::{
+    time::lasted,
+    util::{message::Message, people::DisplayWithNames},
+};
 use djdns_client::{ProposalState, Result};
 use djdns_page::{name::Name, rdata, record::RecordType};
 use maud::{Html, html};

@@ -84,33 +84,36 @@ fn describe_link_check(link: &CheckedLink) -> DescriptionNote {
 }
 
 /// Says what another page has decided about the reader's page or name.
-pub(super) fn describe_name_event(club: &ClubNews, name: &Name, event: NameEvent) -> String {
+pub(super) fn describe_name_event(club: &ClubNews, name: &Name, event: NameEvent) -> Message {
     let parent = format_parent_name(name);
     let page = display_page_name(&club.page);
     let history =
-        format!("`djdns page history {}` lists the changes.", quote_page_name(&club.page));
+        step!(["djdns page history {}", quote_page_name(&club.page)] " lists the changes.");
     let only_direct = "Your names now resolve only on machines that trust your page directly.";
     let shown = display_domain(name);
 
     match event {
         NameEvent::Linked => {
-            format!(
+            message!(
                 "The link to {shown} was granted. Its names now resolve for all readers of {parent}."
             )
         }
-        NameEvent::Unlinked => format!(
-            "The link to {shown} was removed from {parent}. {only_direct} To request a new link: `{}`",
-            link_command("request", name, club.page_id)
-        ),
-        NameEvent::Relinked(other) => format!(
+        NameEvent::Unlinked => message!(
+            "The link to {shown} was removed from {parent}. {only_direct}"
+        )
+        .step(step!("To request a new link: " ["{}", link_command("request", name, club.page_id)]))
+        .joined(" "),
+        NameEvent::Relinked(other) => message!(
             "The link to {shown} was given to another page, {}. {only_direct} If you did not expect that, ask the members of {parent}.",
             other.short()
         ),
-        NameEvent::Removed => {
-            format!("Your name {shown} was removed by the members of {page}. {history}")
-        }
+        NameEvent::Removed => message!("Your name {shown} was removed by the members of {page}.")
+            .step(history)
+            .joined(" "),
         NameEvent::Reassigned => {
-            format!("You no longer own {shown}, as the members of {page} have decided. {history}")
+            message!("You no longer own {shown}, as the members of {page} have decided.")
+                .step(history)
+                .joined(" ")
         }
     }
 }

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use djdns_base::util::plural::singular_or_plural;
+use djdns_base::util::{
+    message::{Message, Step, step},
+    plural::singular_or_plural,
+};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -37,6 +40,9 @@ pub struct Notice {
     /// The club's start page, if this machine is its public gateway.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub link: Option<String>,
+    /// For a notice about one item: its text, with its last step apart.
+    #[serde(skip)]
+    pub message: Option<Message>,
 }
 
 impl Notice {
@@ -48,12 +54,15 @@ impl Notice {
         reader: ReaderContext<'_>,
     ) -> Notice {
         let is_machine = matches!(item.kind, NewsKind::MachineNeeded { .. } | NewsKind::CopiedHome);
+        let words = describe_news_item(club, item, review, reader).line(reader);
+        let message = Message::new(words).step(suggest_step(club, item, review)).joined(" ");
         Notice {
             kind: item.kind.topic(),
             club: Some(display_domain_ascii(&club.page)),
             id: (!is_machine).then(|| item.id.to_string()),
-            text: describe_news_item(club, item, review, reader).line(reader),
+            text: message.to_text(),
             link: None,
+            message: Some(message),
         }
     }
 
@@ -132,13 +141,13 @@ impl Notice {
             first.filter(|first| items.iter().all(|(club, _)| club.page_id == first.page_id));
         let text = sentences.collect::<String>() + "See more with `djdns open`.";
         let club = only.map(|club| display_domain_ascii(&club.page));
-        Notice { kind: "summary", club, id: None, text, link: None }
+        Notice { kind: "summary", club, id: None, text, link: None, message: None }
     }
 
     /// The notice that shows whether an address works.
     pub fn test_notice() -> Notice {
         let text = "Notices from djdns will arrive here.".to_owned();
-        Notice { kind: "test", club: None, id: None, text, link: None }
+        Notice { kind: "test", club: None, id: None, text, link: None, message: None }
     }
 
     /// Whether a link or a name was taken from the reader, or her withdrawal was overridden.
@@ -164,6 +173,22 @@ impl Notice {
             .as_ref()
             .map_or_else(|| "djdns".to_owned(), |club| format!("djdns: {}", display_domain(club)))
     }
+}
+
+/// The step that follows the words of an item that the console shows.
+fn suggest_step(club: &ClubNews, item: &NewsItem, review: Option<&ChangeReview>) -> Option<Step> {
+    match &item.kind {
+        NewsKind::Name { name, event } => {
+            links::describe_name_event(club, name, *event).steps().next().cloned()
+        }
+        NewsKind::Overridden => suggest_undo(club, review),
+        _ => None,
+    }
+}
+
+fn suggest_undo(club: &ClubNews, review: Option<&ChangeReview>) -> Option<Step> {
+    let id = review.filter(|review| review.changes_names())?.shown_id().short();
+    Some(step!("To undo it: " ["djdns propose {} revert {id}", quote_page_name(&club.page)]))
 }
 
 fn describe_news_item(
@@ -193,13 +218,8 @@ fn describe_news_item(
     let votes = review.and_then(|review| review.votes.as_ref());
     let objections = || votes.map_or_default(|votes| cut(votes.describe_objections()));
     let id = review.map_or(item.id, ChangeReview::shown_id).short();
-    let undo_hint = || {
-        if !review.is_some_and(ChangeReview::changes_names) {
-            return String::new();
-        }
-        let page = quote_page_name(&club.page);
-        format!(" To undo it: `djdns propose {page} revert {id}`")
-    };
+    let undo_hint =
+        || suggest_undo(club, review).map_or_default(|undo| format!(" {}", undo.to_text()));
     match &item.kind {
         NewsKind::Vote if review.is_some_and(ChangeReview::viewer_decides) => {
             with_summary("A vote waits, and your vote decides")
@@ -230,7 +250,9 @@ fn describe_news_item(
                 end
             ]
         }
-        NewsKind::Name { name, event } => links::describe_name_event(club, name, *event).into(),
+        NewsKind::Name { name, event } => {
+            links::describe_name_event(club, name, *event).fact.into()
+        }
         NewsKind::ReaderNews(news) => super::reader_news::notice_text(news).into(),
         NewsKind::Membership(event) => match event {
             MembershipEvent::Admitted { has_machine: true } => {
@@ -261,8 +283,7 @@ fn describe_news_item(
         NewsKind::Expiring => words![proposal, " is about to expire. It still needs votes."],
         NewsKind::Overridden => words![
             proposal,
-            " became final although you had taken your vote back. That did not reach the sealing machines in time.",
-            undo_hint()
+            " became final although you had taken your vote back. That did not reach the sealing machines in time."
         ],
         NewsKind::Setback(own) => {
             let card = own_proposal::build_review(own);

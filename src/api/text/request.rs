@@ -38,6 +38,12 @@ impl Petition {
     /// The words after "asks to", for places that list the records below them: "add eve.ourclub".
     #[doc(hidden)]
     pub fn describe_goal(&self) -> String {
+        self.describe_goal_with(str::to_owned)
+    }
+
+    /// [`Petition::describe_goal`]. `spell` gets the name in the form of the DNS.
+    #[doc(hidden)]
+    pub fn describe_goal_with(&self, spell: fn(&str) -> String) -> String {
         let PetitionPurpose::Records(OperationSubject::Entry { owner, is_deletion, .. }) =
             &self.purpose
         else {
@@ -51,7 +57,7 @@ impl Petition {
         } else {
             "add"
         };
-        self.append_other_parts(format!("{verb} {}", full_name(&self.page, owner)))
+        self.append_other_parts(format!("{verb} {}", spell(&full_name(&self.page, owner))))
     }
 }
 

@@ -43,7 +43,7 @@ pub struct SuccessorCard {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CardLine {
     Fact(String),
-    Warning(String),
+    Warning(Message),
     /// A line of a comparison of records. `-` marks a record that only the first page has, and `+` the second page.
     Record(String),
 }
@@ -76,7 +76,7 @@ impl CardWriter<'_> {
 
         let Some(stored) = &successor.stored else {
             lines.push(CardLine::Warning(
-                "The page has not arrived, so it cannot be compared yet.".to_owned(),
+                "The page has not arrived, so it cannot be compared yet.".into(),
             ));
             return SuccessorCard { title, lines };
         };
@@ -84,7 +84,7 @@ impl CardWriter<'_> {
         if succession.is_member() && successor.leaves_user_out() {
             lines.push(CardLine::Warning(
                 "It leaves you out: you would have no vote there. Its members can admit you later."
-                    .to_owned(),
+                    .into(),
             ));
         }
         lines.extend(describe_name_change(&succession.name, stored));
@@ -142,7 +142,7 @@ impl CardWriter<'_> {
         if last_seen.iter().flatten().any(|at| self.now.since(*at) < NODE_LOST_AFTER) {
             lines.push(CardLine::Warning(
                 "It leaves out members who were seen within the last week. If they are not gone, a switch splits the club."
-                    .to_owned(),
+                    .into(),
             ));
         }
         lines
@@ -186,7 +186,7 @@ impl CardWriter<'_> {
                 "It adds no member, and keeps the weights of the votes and the rules.".to_owned(),
             )];
         }
-        warnings.into_iter().map(CardLine::Warning).collect()
+        warnings.into_iter().map(Message::new).map(CardLine::Warning).collect()
     }
 
     fn describe_genesis_differences(self, founding: &GenesisDifferences) -> String {
@@ -211,7 +211,7 @@ impl CardWriter<'_> {
         let mut lines = Vec::new();
         if comparison.is_renaming_invalid {
             lines.push(CardLine::Warning(
-                "The old page's records do not fit under the new name.".to_owned(),
+                "The old page's records do not fit under the new name.".into(),
             ));
         }
         if comparison.dropped_links.count > 0 {
@@ -230,7 +230,7 @@ impl CardWriter<'_> {
             return lines;
         }
 
-        lines.push(CardLine::Warning(format!(
+        lines.push(CardLine::Warning(message!(
             "Its records differ at {}.",
             format_count(records.count, "name")
         )));
@@ -335,25 +335,25 @@ fn describe_name_change(old_name: &Name, stored: &StoredSuccessor) -> Vec<CardLi
     let name = display_domain_ascii(&stored.name);
 
     if stored.name != *old_name {
-        lines.push(CardLine::Warning(format!(
+        lines.push(CardLine::Warning(message!(
             "It has another name: it decides all names at and below {name}, in place of {}.",
             display_domain_ascii(old_name)
         )));
     }
     if stored.name != *old_name && (stored.name.is_root() || old_name.is_root()) {
         lines.push(CardLine::Warning(
-            "A page cannot be renamed from or to the root, so you cannot switch to it.".to_owned(),
+            "A page cannot be renamed from or to the root, so you cannot switch to it.".into(),
         ));
     }
     if let Some(usage) = OutsideUse::for_name(&stored.name).filter(|_| stored.name != *old_name) {
-        lines.push(CardLine::Warning(format!(
+        lines.push(CardLine::Warning(message!(
             "The name {name} {}. A switch would replace all {} at and below it on this machine.",
             usage.describe_use(),
             usage.describe_replaced_names()
         )));
     }
     if let Some(page) = stored.displaces {
-        lines.push(CardLine::Warning(format!(
+        lines.push(CardLine::Warning(message!(
             "On this machine {name} comes from a third page, {}, which a switch would replace.",
             page.short()
         )));
@@ -372,7 +372,7 @@ fn describe_support(succession: &Succession, successor: &Successor) -> Option<Ca
         explain_support(&succession.hearing, succession.shares, successor.page, successor.power)
             .join(". ");
     Some(if succession.needs_replace_option(successor) {
-        CardLine::Warning(format!("The club is split. {reasons}."))
+        CardLine::Warning(message!("The club is split. {reasons}."))
     } else {
         CardLine::Fact(format!("{reasons}."))
     })
@@ -380,15 +380,15 @@ fn describe_support(succession: &Succession, successor: &Successor) -> Option<Ca
 
 fn warn_of_light_copy(succession: &Succession, stored: &StoredSuccessor) -> CardLine {
     let unknown = if stored.comparison.is_some() { "records" } else { "members and records" };
-    CardLine::Warning(format!(
-        "Its {unknown} are not compared, because this machine has only a light copy. `djdns page follow {} --whole` fetches the whole page.",
-        quote_page_name(&succession.selector)
-    ))
+    let fetch = step!(["djdns page follow {} --whole", quote_page_name(&succession.selector)] " fetches the whole page.");
+    let warning =
+        message!("Its {unknown} are not compared, because this machine has only a light copy");
+    CardLine::Warning(warning.step(fetch).joined(". "))
 }
 
 fn describe_sealing_readiness(stored: &StoredSuccessor) -> CardLine {
     if let Some(warning) = warn_if_too_few_signers(stored) {
-        return CardLine::Warning(format!(
+        return CardLine::Warning(message!(
             "{}. {}.",
             super::capitalize(&warning.fact),
             warning.remedy_text()

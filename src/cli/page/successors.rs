@@ -400,7 +400,10 @@ fn render_card(card: &SuccessorCard, style: TerminalStyle) -> String {
             CardLine::Fact(fact) => format!("  {}\n", sanitize(fact)),
             CardLine::Warning(warning) => format!(
                 "  {}\n",
-                style.paint(TextColor::Notice, &format!("warning: {}", sanitize(warning)))
+                style.paint(
+                    TextColor::Notice,
+                    &format!("warning: {}", sanitize(&warning.to_text()))
+                )
             ),
             CardLine::Record(record) => format!("    {}\n", sanitize(record)),
         };

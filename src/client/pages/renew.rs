@@ -237,7 +237,10 @@ impl Client {
         let mut has_warning = false;
         for line in writer.describe_dropped_members(&left_out, &heard) {
             has_warning |= matches!(line, CardLine::Warning(_));
-            let (CardLine::Fact(text) | CardLine::Warning(text) | CardLine::Record(text)) = line;
+            let text = match line {
+                CardLine::Fact(text) | CardLine::Record(text) => text,
+                CardLine::Warning(warning) => warning.to_text(),
+            };
             card += &format!("\n{text}");
         }
 

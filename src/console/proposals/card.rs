@@ -4,6 +4,7 @@
 //! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
 //! once a member has proposed it.
 
+use djdns_api::text::spelling::to_unicode_name;
 use djdns_api::{
     sentence::{ChangeReview, SentencePart},
     text::{
@@ -52,9 +53,11 @@ impl CardRenderer<'_, '_> {
             VotableItem::Operation(one) => {
                 (one.author, one.subject.in_plain_words(people), vec![(one.id, &one.lines[..])])
             }
-            VotableItem::Petition(one) => {
-                (one.author, one.describe_goal(), vec![(one.id, &one.lines[..])])
-            }
+            VotableItem::Petition(one) => (
+                one.author,
+                one.describe_goal_with(to_unicode_name),
+                vec![(one.id, &one.lines[..])],
+            ),
             VotableItem::Batch(batch) => {
                 let diffs =
                     batch.first.iter().map(|proposal| (proposal.id, &proposal.lines[..])).collect();

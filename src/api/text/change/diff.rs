@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use djdns_base::util::plural::{format_count, format_percent, size};
+use djdns_base::util::{
+    message::{Message, message, step},
+    plural::{format_count, format_percent, size},
+};
 use djdns_page::{
     change::ChangeKind,
     entry::{RecordSet, RecordSets, rdata_for_type},
@@ -192,7 +195,9 @@ pub fn describe_site_change(site: &SiteChange) -> Vec<DiffLine> {
 /// The other hosts and the changed files of a proposed site, and its preview.
 pub fn describe_site_files(site: &SiteChange) -> Vec<DiffLine> {
     let SiteChange::Published { changes, hosts, preview, .. } = site else { return Vec::new() };
-    let mut lines = Vec::from_iter(explain_missing_file_list(changes).map(DiffLine::remark));
+    let mut lines = Vec::from_iter(
+        explain_missing_file_list(changes).map(|why| DiffLine::remark(why.to_text())),
+    );
     lines.extend(warn_of_external_hosts(hosts).into_iter().map(DiffLine::remark));
     lines.extend(
         format_file_totals(changes).map(|totals| DiffLine::remark(format!("files: {totals}"))),
@@ -241,20 +246,19 @@ pub fn format_host_list(hosts: &ListExcerpt<String>) -> String {
 }
 
 /// Why the changed files are missing or inexact.
-pub fn explain_missing_file_list(changes: &FileChanges) -> Option<String> {
+pub fn explain_missing_file_list(changes: &FileChanges) -> Option<Message> {
     Some(match changes {
         FileChanges::Known { is_old_unreadable: false, .. } => return None,
         FileChanges::Known { .. } => {
             "the version that it replaces cannot be read, so every file is listed as added".into()
         }
-        FileChanges::NoDaemon => {
-            "to see the changed files and a preview, start `djdns serve`".into()
-        }
+        FileChanges::NoDaemon => Message::default()
+            .step(step!("to see the changed files and a preview, start "["djdns serve"])),
         FileChanges::TooManySites => {
             "the changed files are not listed, because so many sites are proposed".into()
         }
-        FileChanges::Unreadable(error @ SiteError::Invalid(_)) => format!("warning: {error}"),
-        FileChanges::Unreadable(error) => format!("the changed files are not known: {error}"),
+        FileChanges::Unreadable(error @ SiteError::Invalid(_)) => message!("warning: {error}"),
+        FileChanges::Unreadable(error) => message!("the changed files are not known: {error}"),
     })
 }
 

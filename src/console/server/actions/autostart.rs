@@ -2,7 +2,6 @@
 
 use std::{env, path::PathBuf};
 
-use djdns_api::text::plain_text::join_lines;
 use djdns_client::{Client, notices::settings::redact_url};
 
 use crate::server::submission::{
@@ -31,7 +30,7 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
                 settings.set_url(url);
                 settings.token = token.or(settings.token).filter(|token| token != "off");
                 let saved = client.save_notice_settings(&before, &settings);
-                saved.map_err(|error| join_lines(&error.to_string())).at_field("url")?;
+                saved.at_field("url")?;
                 enable_start_at_login(client)?;
                 Ok(result.to_owned())
             })

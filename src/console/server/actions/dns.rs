@@ -126,7 +126,7 @@ fn choose_upstreams(
     let is_read = resolver_settings::choose_upstreams(client, &upstreams).map_err(|error| {
         // The field is hidden beside the other choices.
         if choice == OTHER_CHOICE {
-            FormRefusal::for_field("upstreams", error)
+            FormRefusal::for_field("upstreams", error.message())
         } else {
             error.into()
         }

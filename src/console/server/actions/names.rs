@@ -1,13 +1,11 @@
 //! Actions on a page as a whole.
 
+use djdns_api::text::display_domain;
 use djdns_client::{Client, ClientError, ForgetOptions, seats::LeavingMember};
 
-use crate::{
-    server::{
-        outcome,
-        submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
-    },
-    strip_root_dot,
+use crate::server::{
+    outcome,
+    submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
 };
 
 pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
@@ -57,6 +55,6 @@ fn forget_page(client: &mut Client, page: &str, force: bool) -> Result<String, F
     if let Some(page) = djdns_client::Id::from_hex(page) {
         client.forget_return(page);
     }
-    let name = forgotten.name.map_or("the page".to_owned(), djdns_api::text::display_domain);
+    let name = forgotten.name.map_or("the page".to_owned(), display_domain);
     Ok(format!("You removed {name} from this machine."))
 }

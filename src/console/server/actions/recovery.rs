@@ -3,6 +3,7 @@
 use djdns_api::text::{
     display_domain, old_key::warn_of_other_pages, recovery::describe_restored_machine,
 };
+use djdns_base::util::message::Message;
 use djdns_beacon::Invitation;
 use djdns_client::{
     Id, PublicKey, Risk, SecretText,
@@ -59,7 +60,7 @@ fn replace_key(form: &mut FormSubmission<'_>) -> FormParseResult {
     let answers = parse_theft_answers(form);
     accept_with_action(move |client, form| {
         let preview = client.preview_new_key(form.signing_key_name().as_deref());
-        let facts = format!("{REPLACEMENT_FACTS}\n{}", preview.unwrap_or_default());
+        let facts = Message::new(REPLACEMENT_FACTS).then(preview.unwrap_or_default());
         client.require_consent(&Risk::new(facts, "Replace your key?"), false)?;
 
         let replaced =

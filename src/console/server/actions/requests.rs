@@ -5,6 +5,7 @@ use djdns_client::Id;
 
 use crate::{
     build_url,
+    message::MessageLayout,
     server::{
         outcome,
         submission::{FormParseResult, FormRefusal, FormSubmission, accept_with_action},
@@ -47,7 +48,10 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         };
         let failed = result.failed.iter().take(FAILURES_SHOWN);
         let mut failed: Vec<String> = failed
-            .map(|(id, error)| format!("Request {} is left out: {error}", id.short()))
+            .map(|(id, error)| {
+                let cause = MessageLayout::new(&error.message()).to_text();
+                format!("Request {} is left out: {cause}", id.short())
+            })
             .collect();
         if result.failed.len() > FAILURES_SHOWN {
             failed.push(format!(

@@ -48,7 +48,9 @@ pub(crate) fn parse(form: &mut FormSubmission<'_>) -> FormParseResult {
         }
 
         sentences.extend(member_batch::duration(members.len(), size.seal_interval));
-        sentences.extend(size.waiting.map(|waiting| waiting.to_string()));
+        if let Some(waiting) = size.waiting {
+            client.show_note(waiting);
+        }
         let lines = sentences.iter().flat_map(|sentence| sentence.lines());
         Ok(join_displayed(lines.map(|line| capitalize(line) + "."), "\n"))
     })
@@ -81,7 +83,7 @@ fn confirm_departure(
     departure: &DepartureForecast,
 ) -> Result<(), FormRefusal> {
     let preview = text::describe_departure(departure, KeyNames::load(client).people());
-    let consent = client.confirm_departure(Some(preview.to_string()), departure.is_harmless());
+    let consent = client.confirm_departure(Some(preview), departure.is_harmless());
     if departure.vanished.is_empty() { Ok(consent?) } else { consent.at_field(VANISHED_FIELD) }
 }
 

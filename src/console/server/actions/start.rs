@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use djdns_api::{
     links::ParentPage,
-    text::{capitalize, display_domain, display_page_name, links::format_parent_name},
+    text::{display_domain, display_page_name, links::format_parent_name},
 };
 use djdns_base::util::{message::Message, plural::format_count};
 use djdns_beacon::{Invitation, InvitationRefusal};
@@ -453,19 +453,20 @@ fn admit_all(form: &mut FormSubmission<'_>) -> FormParseResult {
 
         let options = AdmitOptions { key: form.signing_key_name(), done: false };
         let waiting = client.fit_applicants(&page, &mut applicants, &options)?;
-        let waiting = waiting.map(|waiting| format!("\n{}.", capitalize(&waiting.to_string())));
-        let waiting = waiting.unwrap_or_default();
-
         let admitted = client.admit(&page, &applicants, &options)?;
+        if let Some(waiting) = waiting {
+            client.show_note(waiting);
+        }
+
         if let Some(batch) = admitted.batch {
-            return Ok(outcome::describe_new_proposal(client, &page, batch) + &waiting);
+            return Ok(outcome::describe_new_proposal(client, &page, batch));
         }
 
         let verb =
             if admitted.founding == FoundingState::Ended { "voted to admit" } else { "admitted" };
         let friends = format_count(applicants.len(), "friend");
         Ok(format!(
-            "You {verb} {friends}.\n{}{waiting}",
+            "You {verb} {friends}.\n{}",
             describe_step_after_admission(&admitted.page, admitted.founding)
         ))
     })

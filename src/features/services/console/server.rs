@@ -5,6 +5,7 @@ use djdns_api::{
     problem::steps::RemedyStep,
     text::{display_domain, record_kinds::RecordFormKind},
 };
+use djdns_base::util::message::{Message, step};
 use djdns_client::{Client, ClientError, Risk, propose::plan::EditPlan};
 use djdns_console::{
     markup::build_url,
