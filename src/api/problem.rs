@@ -22,7 +22,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey, time::Timestamp};
+use djdns_base::{id::Id, key::PublicKey, time::Timestamp, util::message::Message};
 use djdns_diagnostics::{confinement::ConfinementGap, settings::SettingProblem, upstream::LeftOut};
 use djdns_page::name::Name;
 use djdns_store::files::FileLossKind;
@@ -58,6 +58,8 @@ pub struct Problem {
     /// The command to try first, if a command helps.
     pub remedy: Option<Remedy>,
     pub(crate) area: ProblemArea,
+    /// The causes and steps of a lower layer's message, whose fact is in the kind.
+    pub(crate) inner_parts: Option<Box<Message>>,
 }
 
 /// How much a problem matters.
@@ -354,6 +356,14 @@ impl Problem {
     #[doc(hidden)]
     pub fn with_remedy(self, remedy: impl Into<Option<Remedy>>) -> Problem {
         Problem { remedy: remedy.into(), ..self }
+    }
+
+    /// Keeps the causes and steps of the message whose fact is the kind's `cause`.
+    #[doc(hidden)]
+    pub fn with_parts_of(self, inner: &Message) -> Problem {
+        let mut parts = inner.clone();
+        parts.fact.clear();
+        Problem { inner_parts: Some(Box::new(parts)), ..self }
     }
 
     #[doc(hidden)]

@@ -185,9 +185,12 @@ impl Client {
             Keyring::open(self).and_then(|ring| ring.load_all()).unwrap_or_default();
         let missing = self.missing_keys().into_iter().map(InternalProblem::KeyMissing);
         node.problems.extend(missing.map(Problem::from));
-        let unusable =
-            errors.iter().map(|error| ProblemKind::KeyUnusable { cause: error.to_string() });
-        node.problems.extend(unusable.map(Problem::new).chain(self.user_file_problems()));
+        let unusable = errors.iter().map(|error| {
+            let cause = error.message();
+            Problem::new(ProblemKind::KeyUnusable { cause: cause.fact.clone() })
+                .with_parts_of(&cause)
+        });
+        node.problems.extend(unusable.chain(self.user_file_problems()));
         for key in keys.iter().take(KEYS_MAX) {
             if let Ok(own) = self.inbox_for_key(key.file.public().raw()) {
                 superseded.extend(own.pages.into_iter().flat_map(|page| page.superseded));

@@ -221,7 +221,7 @@ impl PeersService {
 
     /// Why a wanted page is not stored yet, although peers have it.
     pub fn fetch_delay(&self, page: &Id) -> Option<FetchProgress> {
-        let cause = self.shared.engine_status().stuck.get(page).cloned()?;
+        let cause = self.shared.engine_status().stuck.get(page)?.to_text();
         Some(FetchProgress::Failed { cause, is_retried: true })
     }
 

@@ -23,7 +23,7 @@ use djdns_base::{
     id::Id,
     key::PublicKey,
     time::Moment,
-    util::{extensions::Extensions, mutex::lock, opaque::OpaqueBox},
+    util::{extensions::Extensions, message::Message, mutex::lock, opaque::OpaqueBox},
 };
 use djdns_beacon::Beacon;
 use djdns_config::{
@@ -196,7 +196,7 @@ struct EngineStatus {
     /// Why a wanted page cannot be fetched.
     given_up: BTreeMap<Id, String>,
     /// Why a page is not in sync.
-    stuck: BTreeMap<Id, String>,
+    stuck: BTreeMap<Id, Message>,
     /// The difference of this clock from those of most peers, in seconds.
     clock_off: Option<i64>,
     /// Problems of discovery.
@@ -478,7 +478,7 @@ impl PeersContext {
                 });
             }
             Event::Stuck { page, why } => {
-                tracing::warn!(page = %page.short(), "page is not in sync: {why}");
+                tracing::warn!(page = %page.short(), "page is not in sync: {}", why.to_text());
                 self.update_engine_status(|facts| record_page_message(&mut facts.stuck, page, why));
             }
             Event::InStep { page } => self.update_engine_status(|facts| {
@@ -511,7 +511,7 @@ impl PeersContext {
 }
 
 /// Records a sentence about a page, for at most [`PEERS_FACTS_MAX`] pages.
-fn record_page_message(of: &mut BTreeMap<Id, String>, page: Id, why: String) {
+fn record_page_message<M>(of: &mut BTreeMap<Id, M>, page: Id, why: M) {
     if of.len() < PEERS_FACTS_MAX || of.contains_key(&page) {
         of.insert(page, why);
     }

@@ -159,7 +159,8 @@ impl PeersService {
         let view = self.shared.view.load();
         let name = |page: &Id| Some(view.page(page)?.meta().name.clone());
         problems.extend(facts.stuck.iter().filter_map(|(page, why)| {
-            Some(Problem::new(ProblemKind::PageNotInSync { page: name(page)?, cause: why.clone() }))
+            let kind = ProblemKind::PageNotInSync { page: name(page)?, cause: why.fact.clone() };
+            Some(Problem::new(kind).with_parts_of(why))
         }));
         let beside = self.alongside();
         let postponed =

@@ -340,7 +340,7 @@ impl PageContext {
 
     /// Reports a problem that a person can solve, and sends no requests for a while.
     fn report_problem_and_pause(&mut self, why: String, manager: &mut PeerManager) {
-        manager.emit_event(Event::Stuck { page: self.id, why });
+        manager.emit_event(Event::Stuck { page: self.id, why: why.into() });
         self.is_paused_here = true;
         let until = manager.jittered_deadline(PAUSE_MAX);
         self.peers.values_mut().for_each(|state| state.not_before = until);
@@ -374,7 +374,7 @@ impl PageContext {
         let Some(lookup) = lookup else { return self.abort_download(why, manager) };
         let until = lookup.pause_downloads(manager);
         self.schedule_wakeup(until);
-        manager.emit_event(Event::Stuck { page: self.id, why });
+        manager.emit_event(Event::Stuck { page: self.id, why: why.into() });
     }
 
     /// Whether statements pass between this node and a peer (N3, N4): at the same seal, if either side holds

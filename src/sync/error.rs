@@ -1,8 +1,9 @@
-//! Reasons why a page is not synced. `text::error::sync` has their sentences, which [`super::Event`] carries.
+//! Reasons why a page is not synced, with their messages, which [`super::Event`] carries.
 
-use std::fmt;
-
-use djdns_base::id::Id;
+use djdns_base::{
+    id::Id,
+    util::message::{Message, display_message, message, step},
+};
 use djdns_governance::light_seal::LightProofError;
 use djdns_page::name::Name;
 
@@ -38,51 +39,47 @@ pub enum SyncError<'a> {
     Demonstration,
 }
 
-impl fmt::Display for SyncError<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+display_message!(SyncError<'_>);
+
+impl SyncError<'_> {
+    pub fn message(&self) -> Message {
         use SyncError::*;
         match self {
-            OverLimit { max } => write!(f, "it is larger than its limit of {max} bytes"),
-            OverLimitOnDemand { name, page, max } => write!(
-                f,
-                "it is larger than {max} bytes, the limit for a page that is fetched on demand. `djdns page join \
-                 {name} {page}` fetches it"
-            ),
-            OtherHistory { cause } => write!(
-                f,
-                "a peer follows another history of this page, which is ignored: {cause}\n\
-                 If that history may be correct, ask a member for the known seal in her `djdns page show PAGE`\n\
-                 `djdns page choose PAGE HEIGHT:SEAL` keeps or fetches the history with that seal"
-            ),
+            OverLimit { max } => message!("it is larger than its limit of {max} bytes"),
+            OverLimitOnDemand { name, page, max } => {
+                message!("it is larger than {max} bytes, the limit for a page that is fetched on demand")
+                    .step(step!(["djdns page join {name} {page}"] " fetches it"))
+                    .joined(". ")
+            }
+            OtherHistory { cause } => {
+                message!("a peer follows another history of this page, which is ignored: {cause}")
+                    .step(step!("If that history may be correct, ask a member for the known seal in her " ["djdns page show PAGE"]))
+                    .step(step!(["djdns page choose PAGE HEIGHT:SEAL"] " keeps or fetches the history with that seal"))
+            }
             DecidedAgainst { height } => {
-                write!(f, "this node's operator decided against the peer's seal at height {height}")
+                message!("this node's operator decided against the peer's seal at height {height}")
             }
-            SealAhead => write!(f, "its newest seal is dated ahead of this machine's clock"),
-            Outgrown { bytes, max } => write!(
-                f,
-                "the page is too large: it has {bytes} bytes, and its size limit is {max}"
-            ),
-            NoSource => write!(f, "no peer has it"),
-            Withheld => write!(f, "peers report that they have the page, but none sends it"),
+            SealAhead => message!("its newest seal is dated ahead of this machine's clock"),
+            Outgrown { bytes, max } => {
+                message!("the page is too large: it has {bytes} bytes, and its size limit is {max}")
+            }
+            NoSource => message!("no peer has it"),
+            Withheld => message!("peers report that they have the page, but none sends it"),
             MalformedSnapshot => {
-                write!(f, "the page's snapshot is malformed: its parts form no valid tree")
+                message!("the page's snapshot is malformed: its parts form no valid tree")
             }
-            TooManyLookups => write!(
-                f,
-                "this node is already searching for {WANTS_MAX} other pages. Try again later"
-            ),
+            TooManyLookups => message!("this node is already searching for {WANTS_MAX} other pages")
+                .step("Try again later")
+                .joined(". "),
             OtherName { name, linked_as } => {
-                write!(f, "the page's name is `{name}`, but the link to it says `{linked_as}`")
+                message!("the page's name is `{name}`, but the link to it says `{linked_as}`")
             }
-            Demonstration => write!(
-                f,
+            Demonstration => message!(
                 "it is a demonstration page. Its secret keys are public, so it is never fetched from peers"
             ),
-            LightCopyStuck(cause) => write!(
-                f,
-                "{cause}\n\
-                 The light copy stays at its seal. `djdns page forget` deletes it, so that it is fetched again"
-            ),
+            LightCopyStuck(cause) => message!("{cause}"; "The light copy stays at its seal")
+                .step(step!(["djdns page forget"] " deletes it, so that it is fetched again"))
+                .joined(". "),
         }
     }
 }

@@ -222,6 +222,6 @@ fn request_earlier_seal(
 
 /// Reports a history that is neither followed nor proved to be a fork.
 fn report_unproved_history(why: &str, page: &PageContext, manager: &mut PeerManager) {
-    let why = SyncError::OtherHistory { cause: why }.to_string();
+    let why = SyncError::OtherHistory { cause: why }.message();
     manager.emit_event(Event::Stuck { page: page.id, why });
 }

@@ -272,7 +272,7 @@ fn report_failure(
         }
         LadderFailure::Gone => {}
         LadderFailure::TooLarge => {
-            manager.emit_event(Event::Stuck { page: page.id, why: failure.to_string() });
+            manager.emit_event(Event::Stuck { page: page.id, why: failure.to_string().into() });
             page.pause_peer(peer, PAUSE_MAX, manager);
         }
     }

@@ -18,7 +18,7 @@ use std::{
     time::Duration,
 };
 
-use djdns_base::{id::Id, key::PublicKey};
+use djdns_base::{id::Id, key::PublicKey, util::message::Message};
 use djdns_beacon::{Beacon, PeerSource, web_address::WebAddress};
 use djdns_governance::{
     Governance,
@@ -234,7 +234,7 @@ pub enum Event {
     /// A fork of a page was proved (T4).
     Forked { page: Id },
     /// A page cannot be synchronised, for a reason that the operator can fix.
-    Stuck { page: Id, why: String },
+    Stuck { page: Id, why: Message },
     /// A peer sent provably false data (T5).
     Lied { peer: PublicKey, what: String },
     /// A peer lost all its credit and is disconnected for a while. `why` is its last fault (N6).

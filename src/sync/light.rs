@@ -730,9 +730,9 @@ impl LightSync {
             Err(why @ LightProofError::Chain(_)) => {
                 return manager.ban_for_false_data(peer, why.to_string());
             }
-            Err(why) => Some(SyncError::LightCopyStuck(why).to_string()),
+            Err(why) => Some(SyncError::LightCopyStuck(why).message()),
             Ok(Some(seal)) if !is_seal_due(seal.newest.time, now.unix) => {
-                Some(SyncError::SealAhead.to_string())
+                Some(SyncError::SealAhead.message())
             }
             Ok(Some(seal)) => {
                 copy.move_to(seal, &proofs, now.timestamp());

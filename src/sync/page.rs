@@ -238,7 +238,7 @@ impl PageSync {
 
         self.stop_fetching();
         if self.too_large.replace((seal, max)) != Some((seal, max)) {
-            let why = SyncError::Outgrown { bytes, max }.to_string();
+            let why = SyncError::Outgrown { bytes, max }.message();
             manager.emit_event(Event::Stuck { page: self.context.id, why });
         }
         true

@@ -99,6 +99,8 @@ OWN_WORDS = """
     view.querySelectorAll(":not(bdi, code, a, strong, time)").forEach(block => block.append("\\n"));
     return view.textContent.replace(/“[^”]*”/g, "“”");
 """
+# Before one page replaces another, both ids are shown whole.
+COMPARED_IDS = re.compile(r"(page in use|new page): +[0-9a-f]{64}\b")
 TERMINAL_WORDS = re.compile("|".join((
     r"(?<![\w-])--[a-z]",
     r"\bdjdns (set|add|delete|page|propose|request|host|vote|delegate|status|serve|share|site|track|key|repair|machines|people|join|inbox)\b",
@@ -177,7 +179,7 @@ class Person:
         text = self.until("the view's words", f"return [(() => {{ {OWN_WORDS} }})()]")[0]
         for quoted in self.quoted:
             text = text.replace(quoted, "")
-        lines = [line for line in text.splitlines() if TERMINAL_WORDS.search(line)]
+        lines = [line for line in text.splitlines() if TERMINAL_WORDS.search(line) and not COMPARED_IDS.match(line)]
         assert not lines, f"{self.name} sees words for a terminal: {lines}"
 
     def js(self, body, *args):

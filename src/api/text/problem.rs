@@ -48,7 +48,7 @@ impl Problem {
     pub fn new(kind: ProblemKind) -> Problem {
         let Description { severity, area, remedy, .. } =
             kinds::describe(&kind, None, &DisplayNames::default());
-        Problem { kind, severity, remedy, area }
+        Problem { kind, severity, remedy, area, inner_parts: None }
     }
 
     fn describe(&self, people: &DisplayNames) -> Description {
@@ -58,7 +58,11 @@ impl Problem {
     /// The code, the fact, the cause and the steps.
     #[doc(hidden)]
     pub fn message(&self, people: &DisplayNames) -> Message {
-        self.describe(people).message
+        let message = self.describe(people).message;
+        match &self.inner_parts {
+            Some(parts) => message.because(&**parts),
+            None => message,
+        }
     }
 
     /// A word such as `no-daemon` or `peers-cut-off`, which stays the same in later versions.

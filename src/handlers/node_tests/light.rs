@@ -49,7 +49,9 @@ fn unfetched(lab: &Lab) -> (String, String) {
 }
 
 fn is_stuck(lab: &Lab, words: &str) -> bool {
-    lab.events.iter().any(|event| matches!(event, Event::Stuck { why, .. } if why.contains(words)))
+    lab.events
+        .iter()
+        .any(|event| matches!(event, Event::Stuck { why, .. } if why.to_text().contains(words)))
 }
 
 /// Changes each item of the responses to one kind of request.

@@ -418,7 +418,7 @@ fn pages_that_outgrow_their_limit_are_not_updated() {
     town.run(600_000);
     let height = |town: &Town| town.houses[1].shelf.page(&id).page().height();
     assert_eq!(height(&town), 1);
-    let is_large = |event: &&Event| matches!(event, Event::Stuck { why, .. } if why.contains("its size limit is"));
+    let is_large = |event: &&Event| matches!(event, Event::Stuck { why, .. } if why.to_text().contains("its size limit is"));
     assert_eq!(town.houses[1].events.iter().filter(is_large).count(), 1);
     town.input(1, Input::FollowPolicy { page: id, wish: policy(None) });
     town.until(60_000, |town| height(town) == 3);

@@ -3,6 +3,7 @@
 use djdns_api::{
     page::FetchState,
     report::replacement::{KeySample, NameSource, ReplacementComparison, RosterComparison},
+    text::display_domain,
 };
 use djdns_base::util::{plural::format_count, sort::CompactSort};
 
@@ -24,7 +25,7 @@ pub(crate) fn describe_replacement(
     };
     let role = if is_participant { " (you are a participant)" } else { "" };
     let mut lines = vec![
-        format!("{} {source}", display_domain(anchor.name)),
+        format!("{} {source}", display_domain(&anchor.name)),
         // The ids are whole, because a forged page can begin with the same digits.
         format!("page in use: {}{role}", comparison.current),
         format!("new page:    {}", anchor.page),

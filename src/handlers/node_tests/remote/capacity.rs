@@ -49,7 +49,7 @@ fn a_page_that_does_not_fit_waits_for_space() {
     assert_eq!(disk.used(), before, "what was fetched is given back");
     let stuck = |network: &TestNetwork| {
         let events = network.members[1].events.iter();
-        let is_stuck = |event: &&Event| matches!(event, Event::Stuck { page, why } if *page == big && why.contains("full"));
+        let is_stuck = |event: &&Event| matches!(event, Event::Stuck { page, why } if *page == big && why.to_text().contains("full"));
         events.filter(is_stuck).count()
     };
     assert_eq!(stuck(&network), 1, "{:?}", network.members[1].events);

@@ -81,7 +81,7 @@ fn two_seals_by_copies_of_a_key_are_detected() {
         // A node that took a snapshot above the fork cannot judge the other history, and reports
         // it.
         assert!(heads.contains(&network.members[4].home.page(&id).page().head()));
-        let is_stuck = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("another history"));
+        let is_stuck = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.to_text().contains("another history"));
         assert!(network.members[4].events.iter().any(is_stuck), "{:?}", network.members[4].events);
         // The page is not sealed any further.
         clock.fetch_add(3600, Ordering::Relaxed);
@@ -340,8 +340,7 @@ fn a_decision_shared_with_peers_syncs_at_once() {
     }
     assert_eq!((network.height(0, &id), network.height(1, &id)), (Some(13), Some(3)));
     // The operator is told that peers decided otherwise.
-    let is_stuck =
-        |event: &Event| matches!(event, Event::Stuck { why, .. } if why.contains("decided"));
+    let is_stuck = |event: &Event| matches!(event, Event::Stuck { why, .. } if why.to_text().contains("decided"));
     assert!(network.members[1].events.iter().any(is_stuck), "{:?}", network.members[1].events);
     decide(&network.members[1].home, &id, &ours).unwrap();
     network.run(5);
