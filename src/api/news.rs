@@ -1,6 +1,7 @@
 //! The news for the members of a club: the data behind `djdns watch` and `djdns` alone.
 
 use djdns_base::{id::Id, key::PublicKey};
+use djdns_governance::Governance;
 use djdns_page::name::{Name, Owner};
 use serde::{Deserialize, Serialize};
 
@@ -33,6 +34,12 @@ pub struct ClubNews {
     pub page: Name,
     pub page_id: Id,
     pub items: Vec<NewsItem>,
+}
+
+impl ClubNews {
+    pub fn new(page: &Governance, items: Vec<NewsItem>) -> ClubNews {
+        ClubNews { page: page.page().name().clone(), page_id: page.page().id(), items }
+    }
 }
 
 /// One thing that waits, or that has happened.

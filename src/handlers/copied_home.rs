@@ -35,11 +35,9 @@ pub(crate) fn collect_news(node: &Node) -> Vec<ClubNews> {
 
     let mut news = Vec::new();
     for page in find_stopped_pages(node) {
-        let page_id = page.page().id();
         // The list of sent notices is copied too, so a copy of a copy needs another id.
-        let id = Id::hash(&[copy.as_bytes(), page_id.as_bytes()]);
-        let items = vec![NewsItem { id, kind: NewsKind::CopiedHome }];
-        news.push(ClubNews { page: page.page().name().clone(), page_id, items });
+        let id = Id::hash(&[copy.as_bytes(), page.page().id().as_bytes()]);
+        news.push(ClubNews::new(&page, vec![NewsItem { id, kind: NewsKind::CopiedHome }]));
     }
     news
 }

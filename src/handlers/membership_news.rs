@@ -19,7 +19,7 @@ pub(crate) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
 
     let news = pages.take(PAGES_MAX).filter_map(|page| {
         let items = vec![find_newest_member_change(node, &page, keys)?];
-        Some(ClubNews { page: page.page().name().clone(), page_id: page.page().id(), items })
+        Some(ClubNews::new(&page, items))
     });
     news.collect()
 }

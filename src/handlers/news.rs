@@ -118,7 +118,7 @@ pub fn collect_news(api: Api<'_>, keys: &[PublicKey]) -> Result<Vec<ClubNews>, F
         items.extend(
             news_for_offline_machines(api, &page, &own).map(|kind| NewsItem { id: seal, kind }),
         );
-        clubs.push(ClubNews { page: page.page().name().clone(), page_id: id, items });
+        clubs.push(ClubNews::new(&page, items));
         if clubs.len() == CLUBS_MAX {
             break;
         }

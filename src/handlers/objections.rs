@@ -30,15 +30,14 @@ const OPERATIONS_MAX: usize = 32;
 /// The objections to the proposals of these keys that still wait for votes. A defeat is a setback instead.
 pub(crate) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
     let mut clubs = Vec::new();
-    for page in clubs_of(node, keys) {
+    for (page, _) in survey::select_clubs(node, survey::in_order(node), keys) {
         let mut items = Vec::new();
         for item in agenda::list_items(&page) {
             let correctable =
                 item.viable_operations().filter(|operation| !item.is_operation_stranded(operation));
-            let kinds = rejections_to_news(&page, list_objections(correctable, keys));
-            items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
+            items.extend(rejections_to_news(&page, item.id(), list_objections(correctable, keys)));
         }
-        clubs.extend(club_news(&page, items));
+        clubs.extend((!items.is_empty()).then(|| ClubNews::new(&page, items)));
     }
     clubs
 }
@@ -46,7 +45,7 @@ pub(crate) fn collect_news(node: &Node, keys: &[PublicKey]) -> Vec<ClubNews> {
 /// The objections to the recent proposals of these keys that have enough votes, or are final.
 pub(crate) fn collect_outvoted(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let mut clubs = Vec::new();
-    for page in clubs_of(node, keys) {
+    for (page, _) in survey::select_clubs(node, survey::in_order(node), keys) {
         let has_passed = |operation: &&Proposal| {
             matches!(page.state(operation), State::Ratified | State::Passed)
         };
@@ -54,32 +53,15 @@ pub(crate) fn collect_outvoted(node: &Node, keys: &[PublicKey]) -> Result<Vec<Cl
         let mut items = Vec::new();
         for item in agenda::list_items(&page) {
             let passed = item.operations.iter().copied().filter(has_passed);
-            let kinds = rejections_to_news(&page, list_objections(passed, keys));
-            items.extend(kinds.into_iter().map(|kind| NewsItem { id: item.id(), kind }));
+            items.extend(rejections_to_news(&page, item.id(), list_objections(passed, keys)));
         }
 
         for (id, objections) in list_final_objections(node, &page, keys)? {
-            let kinds = rejections_to_news(&page, objections);
-            items.extend(kinds.into_iter().map(|kind| NewsItem { id, kind }));
+            items.extend(rejections_to_news(&page, id, objections));
         }
-        clubs.extend(club_news(&page, items));
+        clubs.extend((!items.is_empty()).then(|| ClubNews::new(&page, items)));
     }
     Ok(clubs)
-}
-
-/// The pages in which one of these keys votes.
-fn clubs_of(node: &Node, keys: &[PublicKey]) -> Vec<Governance> {
-    let mut pages = survey::in_order(node);
-    pages.retain(|page| {
-        let is_member = keys.iter().any(|key| page.page().roster().power(key).is_some());
-        is_member && node.page_role(page.page()).is_user_asked_to_vote()
-    });
-    pages
-}
-
-fn club_news(page: &Governance, items: Vec<NewsItem>) -> Option<ClubNews> {
-    let name = page.page().name().clone();
-    (!items.is_empty()).then(|| ClubNews { page: name, page_id: page.page().id(), items })
 }
 
 /// The ballot and the words of each objector.
@@ -146,10 +128,10 @@ fn list_objections<'p>(
     objections
 }
 
-fn rejections_to_news(page: &Governance, objections: Objections) -> Vec<NewsKind> {
+fn rejections_to_news(page: &Governance, id: Id, objections: Objections) -> Vec<NewsItem> {
     if !objections.is_empty() && page.page().roster().len() > SINGLE_OBJECTIONS_ROSTER_MAX {
-        return vec![NewsKind::Objections { voters: objections.len() }];
+        return vec![NewsItem { id, kind: NewsKind::Objections { voters: objections.len() } }];
     }
     let news = |(voter, (ballot, reason))| NewsKind::Objection { ballot, voter, reason };
-    objections.into_iter().map(news).collect()
+    objections.into_iter().map(news).map(|kind| NewsItem { id, kind }).collect()
 }

@@ -37,19 +37,14 @@ const DISSENTS_MAX: usize = 64;
 
 pub(crate) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNews>, Failure> {
     let mut clubs = Vec::new();
-    for page in survey::in_order(node) {
-        let is_member = |key: &&PublicKey| page.page().roster().power(key).is_some();
-        let voters: Vec<&PublicKey> = keys.iter().filter(is_member).collect();
-        if voters.is_empty() || !node.page_role(page.page()).is_user_asked_to_vote() {
-            continue;
-        }
+    for (page, voters) in survey::select_clubs(node, survey::in_order(node), keys) {
         let Some(oldest) = page.first_seal_since((node.timestamp() - NEWS_LIFETIME).0) else {
             continue;
         };
 
         let records = node.records(&page.page().id())?;
         let mut ids = BTreeSet::new();
-        for voter in voters {
+        for voter in &voters {
             for (height, disputed) in list_disputed(&records, &page, voter, oldest.height)? {
                 let Some(seal) = records.seal(height)? else { continue };
                 let approvals = list_approvals(node, &page, &records.contents(&seal)?, voter);
@@ -60,8 +55,7 @@ pub(crate) fn collect_news(node: &Node, keys: &[PublicKey]) -> Result<Vec<ClubNe
         let item = |id| NewsItem { id, kind: NewsKind::Overridden };
         let items: Vec<NewsItem> = ids.into_iter().take(ITEMS_MAX).map(item).collect();
         if !items.is_empty() {
-            let name = page.page().name().clone();
-            clubs.push(ClubNews { page: name, page_id: page.page().id(), items });
+            clubs.push(ClubNews::new(&page, items));
         }
     }
     Ok(clubs)

@@ -12,7 +12,7 @@ use djdns_governance::{
 use djdns_history::Records;
 use djdns_node::Node;
 
-use super::petitions;
+use super::{petitions, survey};
 use crate::limits::REQUEST_OPERATIONS_MAX;
 
 /// The operations whose approvals cite a request. Those that have failed count only if all have.
@@ -92,13 +92,8 @@ pub(crate) fn locate_proposal(
     page: Option<&Governance>,
     digits: &str,
 ) -> Result<Option<ProposalPlace>, Failure> {
-    let is_meant = |other: &Governance| match page {
-        Some(page) => page.page().id() == other.page().id(),
-        None => node.who_chose_page(&other.page().id()).is_chosen() || node.is_hosted(other),
-    };
-
     let mut places = Vec::new();
-    for page in node.pages().into_iter().filter(is_meant) {
+    for page in survey::list_searched_pages(node, page) {
         if let Some(id) = find_proposal(node, &page, digits)? {
             let selector = node.name_selector(page.page());
             places.push(ProposalPlace { page: page.page().id(), selector, id });

@@ -48,7 +48,6 @@ use djdns_governance::{
     statement::Statement,
 };
 use djdns_node::{
-    Node,
     log::versions::EntryVersionLog,
     petitions::{inbox, requested},
     side_effects::AnswerComparer,
@@ -60,7 +59,7 @@ use serde::Serialize;
 use super::{
     Api, absences, absences::Absences, batch::LISTED_OPERATIONS_MAX, entry_version, fates,
     link_checks, operations, petition_changes, petition_changes::StoredPetition, petitions,
-    quorum::NodeAttendance, references::NameReferences, registry::Handlers, side_effects,
+    quorum::NodeAttendance, references::NameReferences, registry::Handlers, side_effects, survey,
 };
 use crate::limits::{REVIEW_ENDED_OPERATIONS_MAX, REVIEWS_MAX};
 
@@ -132,25 +131,11 @@ pub fn describe_changes(
     ChangeDescriber::new(api, page).describe_with_details(&ids, viewers)
 }
 
-/// The current pages in which one of these keys takes part, each with its participating keys.
-fn pages_with_participants(
-    node: &Node,
-    viewers: &[PublicKey],
-) -> Vec<(Governance, Vec<PublicKey>)> {
-    let with_keys = |page: Governance| {
-        let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
-        let keys: Vec<PublicKey> = viewers.iter().filter(takes_part).copied().collect();
-        let is_meant = !keys.is_empty() && node.page_role(page.page()).is_user_asked_to_vote();
-        is_meant.then_some((page, keys))
-    };
-    node.pages().into_iter().filter_map(with_keys).collect()
-}
-
 /// The number of batches, other operations and petitions that wait for any of these keys.
 fn count_waiting_items(api: Api<'_>, viewers: &[PublicKey]) -> Result<usize, Failure> {
     let node = api.node;
     let mut count = 0;
-    for (page, mut keys) in pages_with_participants(node, viewers) {
+    for (page, mut keys) in survey::select_clubs(node, node.pages(), viewers) {
         keys.retain(|key| absences::should_ask_to_vote(api, &page, key));
         if keys.is_empty() {
             continue;

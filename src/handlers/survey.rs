@@ -1,7 +1,7 @@
 //! Reads the pages of a node once for a report, and selects the pages that concern its user.
 
 use djdns_api::{peers::PeerSummary, problem::Problem, quorum::QuorumObstacle};
-use djdns_base::{id::Id, util::sort::CompactSort};
+use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
 use djdns_governance::{Governance, State};
 use djdns_node::{Node, retention::choice::PageChooser};
 use djdns_page::name::Name;
@@ -66,6 +66,33 @@ impl<'a> NodeSurvey<'a> {
 /// Whether the votes, petitions and seals of a page concern this machine's user.
 pub(crate) fn concerns_user(node: &Node, page: &Governance) -> bool {
     node.who_chose_page(&page.page().id()) == PageChooser::User || node.is_hosted(page)
+}
+
+/// The pages in which some of these keys are asked to vote, each with these keys.
+pub(crate) fn select_clubs(
+    node: &Node,
+    pages: Vec<Governance>,
+    keys: &[PublicKey],
+) -> Vec<(Governance, Vec<PublicKey>)> {
+    let with_keys = |page: Governance| {
+        let takes_part = |key: &&PublicKey| page.page().roster().power(key).is_some();
+        let own: Vec<PublicKey> = keys.iter().filter(takes_part).copied().collect();
+        let is_meant = !own.is_empty() && node.page_role(page.page()).is_user_asked_to_vote();
+        is_meant.then_some((page, own))
+    };
+    pages.into_iter().filter_map(with_keys).collect()
+}
+
+/// The pages that are searched for an id: the named page, or else the user's pages.
+pub(crate) fn list_searched_pages(node: &Node, named: Option<&Governance>) -> Vec<Governance> {
+    // A stranger could make a proposal with the same first digits in a page that this machine only relays.
+    let is_meant = |page: &Governance| {
+        node.who_chose_page(&page.page().id()).is_chosen() || node.is_hosted(page)
+    };
+    match named {
+        Some(page) => vec![page.clone()],
+        None => node.pages().into_iter().filter(is_meant).collect(),
+    }
 }
 
 /// What keeps a page from being sealed, if anything does.

@@ -23,7 +23,7 @@ use djdns_history::{ProposalRecord, Vote};
 use djdns_node::Node;
 
 use super::{ChangeDescriber, add_votes, replaced_keys};
-use crate::{Api, fates};
+use crate::{Api, fates, survey};
 
 /// The members without a vote that a card names (choice: a club whose members know each other).
 const NOT_VOTED_NAMED_MAX: usize = 30;
@@ -34,17 +34,8 @@ pub(crate) fn find(
     page: Option<&Governance>,
     digits: &str,
 ) -> Result<ProposalPlace, Failure> {
-    // A stranger could make a proposal with the same first digits in a page that this machine only relays.
-    let is_meant = |page: &Governance| {
-        node.who_chose_page(&page.page().id()).is_chosen() || node.is_hosted(page)
-    };
-    let pages = match page {
-        Some(page) => vec![page.clone()],
-        None => node.pages().into_iter().filter(is_meant).collect(),
-    };
-
     let mut places = Vec::new();
-    for searched in &pages {
+    for searched in survey::list_searched_pages(node, page) {
         let page_id = searched.page().id();
         let records = match node.records(&page_id) {
             Ok(records) => records,

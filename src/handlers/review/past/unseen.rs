@@ -13,8 +13,8 @@ use super::{ChangeDescriber, FinalGroup, FinalSeal, build_final_change, load_ope
 use crate::{
     Api, absences,
     limits::{REVIEW_ENDED_OPERATIONS_MAX, UNSEEN_CHANGES_READ_MAX, UNSEEN_PAGES_MAX},
-    news::decisions::find_name_owner,
-    review::pages_with_participants,
+    news::decisions::is_notable,
+    survey,
 };
 
 /// The unseen changes of each club of these keys that has had a seal since its mark.
@@ -25,7 +25,7 @@ pub(in crate::review) fn list_unseen_changes(
     count: usize,
 ) -> Result<Vec<UnseenChanges<ChangeDetails>>, Failure> {
     let mut pages = Vec::new();
-    for (page, own) in pages_with_participants(api.node, keys) {
+    for (page, own) in survey::select_clubs(api.node, api.node.pages(), keys) {
         let id = page.page().id();
         if page.page().is_demonstration() || api.node.name_key(&id).is_some() {
             continue;

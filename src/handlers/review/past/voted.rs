@@ -20,7 +20,7 @@ use crate::{
     operations,
     proposals::add_change_details,
     quorum::{NodeAttendance, SeatAvailability},
-    review::pages_with_participants,
+    survey,
 };
 
 /// Ended proposals that are searched for votes during a loan (choice: votes come in another order than their proposals).
@@ -34,7 +34,7 @@ pub(in crate::review) fn list_voted_proposals(
     let node = api.node;
     let attendance = NodeAttendance::collect(api);
     let mut pages = Vec::new();
-    for (page, keys) in pages_with_participants(node, viewers) {
+    for (page, keys) in survey::select_clubs(node, node.pages(), viewers) {
         let records = node.records(&page.page().id())?;
         let mut ids = find_voted_proposal_ids(&records, &page, &keys)?;
         let has_more = ids.len() > REVIEW_OWN_VOTES_MAX;
