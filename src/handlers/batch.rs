@@ -8,7 +8,8 @@ use djdns_api::{
 };
 use djdns_base::{id::Id, time::Timestamp};
 use djdns_governance::{
-    Governance, agenda::AgendaItem, limits::OPERATION_LIFE, statement::Statement, tally::Tally,
+    Governance, Proposal as Open, agenda::AgendaItem, limits::OPERATION_LIFE, statement::Statement,
+    tally::Tally,
 };
 use djdns_node::Node;
 
@@ -17,22 +18,27 @@ use super::{fates, operations, quorum::SeatAvailability};
 /// The number of operations that are listed with a batch (choice: a few lines).
 pub(crate) const LISTED_OPERATIONS_MAX: usize = 3;
 
-/// The reports of some items: the batches, and the other operations.
-pub(crate) fn report_agenda_items<'i>(
+/// The reports of some proposals: the batches, and the other operations.
+pub(crate) fn report_proposals<'s>(
     node: &Node,
     page: &Governance,
     seats: &SeatAvailability,
-    items: impl Iterator<Item = &'i AgendaItem<'i>>,
+    statements: impl Iterator<Item = &'s Statement>,
 ) -> (Vec<Batch>, Vec<Proposal>) {
     let mut batches = Vec::new();
     let mut proposals = Vec::new();
-    for item in items {
-        match item.statement.as_batch() {
+    for statement in statements {
+        match statement.as_batch() {
             Some(batch) => {
-                batches.push(report_batch(node, page, seats, item.statement, &batch.operations));
+                batches.push(report_batch(node, page, seats, statement, &batch.operations));
             }
             None => {
-                proposals.extend(operations::report_open_or_ended(node, page, seats, &item.id()));
+                proposals.extend(operations::report_open_or_ended(
+                    node,
+                    page,
+                    seats,
+                    &statement.id(),
+                ));
             }
         }
     }
@@ -61,7 +67,8 @@ pub(crate) fn report_all_batches(
 
 /// The signed statement with this id, open or closed.
 pub(crate) fn find_statement(node: &Node, page: &Governance, id: &Id) -> Option<Statement> {
-    page.batch(id).cloned().or_else(|| node.stored_statement(&page.page().id(), id))
+    let open = page.proposal(id).map(Open::statement).or_else(|| page.batch(id));
+    open.cloned().or_else(|| node.stored_statement(&page.page().id(), id))
 }
 
 /// The state of a batch's operations, with the range of their votes.

@@ -27,7 +27,7 @@ use djdns_node::{
 };
 use djdns_page::{entry::RecordSet, name::Owner};
 
-use super::{Api, member_grants, open_already, registry::Handlers, statements};
+use super::{Api, batch, member_grants, open_already, registry::Handlers, statements};
 
 pub(crate) fn register(handlers: &mut Handlers) {
     handlers.add(|cx, calls::DraftEnds { page, author, members }| {
@@ -126,8 +126,7 @@ pub(crate) fn list_ends_for_ballots(api: Api<'_>, ballots: &[Statement]) -> Vec<
             continue;
         }
         // The vote may have closed a batch.
-        let batch = page.batch(target).cloned();
-        let batch = batch.or_else(|| api.node.stored_statement(&first.page(), target));
+        let batch = batch::find_statement(api.node, &page, target);
         match batch.as_ref().and_then(Statement::as_batch) {
             Some(batch) => approved.extend(&batch.operations),
             None => approved.push(*target),

@@ -49,9 +49,8 @@ impl Api<'_> {
                 item.votable_operations().next().map(|proposal| proposal.statement().author())
             });
             let listed = djdns_base::util::turns::select_round_robin(authors, INBOX_OPERATIONS_MAX);
-            let listed = listed.into_iter().map(|position| &waiting[position]);
-            let (mut batches, mut proposals) =
-                batch::report_agenda_items(node, &page, &seats, listed);
+            let listed = listed.into_iter().map(|position| waiting[position].statement);
+            let (mut batches, mut proposals) = batch::report_proposals(node, &page, &seats, listed);
             requesters::add_to_reports(self, &page, &mut batches, &mut proposals)?;
             let missing = survey::find_seal_obstacle(&page, &attendance);
             let is_sealed = missing.is_none() && page.seating().power() > 0;

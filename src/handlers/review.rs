@@ -180,19 +180,14 @@ struct ChangeDescriber<'a> {
 
 impl<'a> ChangeDescriber<'a> {
     fn new(api: Api<'a>, page: &'a Governance) -> ChangeDescriber<'a> {
-        let powers = Default::default();
-        let needed = Default::default();
-        let absences = Default::default();
-        let versions = Default::default();
-        let held = Default::default();
         ChangeDescriber {
             api,
             page,
-            powers,
-            needed,
-            absences,
-            versions,
-            held,
+            powers: OnceCell::new(),
+            needed: RefCell::default(),
+            absences: OnceCell::new(),
+            versions: None,
+            held: OnceCell::new(),
             references: OnceCell::new(),
             answers: side_effects::compare_with_served(api.node, page),
             replaced_keys: OnceCell::new(),
@@ -221,26 +216,18 @@ impl<'a> ChangeDescriber<'a> {
         tense: ChangeTense,
         content: ChangeContent,
     ) -> ChangeDetails {
-        let author = author.raw();
-        let page = operations::build_page_context(self.page);
-        let previews = Default::default();
-        let votes = Default::default();
-        let diffs = Default::default();
-        let more_in_seal = Default::default();
-        let requests = Default::default();
-        let links = Default::default();
         ChangeDetails {
             id,
-            author,
-            page,
+            author: author.raw(),
+            page: operations::build_page_context(self.page),
             tense,
             content,
-            previews,
-            votes,
-            diffs,
-            more_in_seal,
-            requests,
-            links,
+            previews: Default::default(),
+            votes: None,
+            diffs: Vec::new(),
+            more_in_seal: 0,
+            requests: CitedRequests::default(),
+            links: Vec::new(),
             remarks: Vec::new(),
             dead_targets: Vec::new(),
             side_effects: Vec::new(),
@@ -339,9 +326,7 @@ impl<'a> ChangeDescriber<'a> {
     }
 
     fn find_statement(&self, id: &Id) -> Option<Statement> {
-        let open = self.page.proposal(id).map(Proposal::statement).or_else(|| self.page.batch(id));
-        let stored = || self.api.node.stored_statement(&self.page.page().id(), id);
-        open.cloned().or_else(stored)
+        super::batch::find_statement(self.api.node, self.page, id)
     }
 
     /// The operations that the description of a statement covers.

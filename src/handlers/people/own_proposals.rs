@@ -29,10 +29,10 @@ use djdns_governance::{
 use djdns_history::Records;
 use djdns_node::{Node, log::roster_changes::SealedRosterChange};
 
-use self::batches::GroupedSetback;
+use self::batches::{GroupedSetback, contains_operation};
 use super::{intent::IntentReader, more_votes, reported::ReportedHeights};
 use crate::{
-    Api, fates,
+    Api, batch, fates,
     limits::{INBOX_OPERATIONS_MAX, SUPERSEDED_TOLD_MAX},
     review, survey,
 };
@@ -216,8 +216,7 @@ impl<'a> ProposalHistory<'a> {
     }
 
     fn find_statement(&self, id: &Id) -> Option<Statement> {
-        let open = self.page.proposal(id).map(|open| open.statement().clone());
-        open.or_else(|| self.node.stored_statement(&self.page.page().id(), id))
+        batch::find_statement(self.node, self.page, id)
     }
 
     /// `None` if the proposal has no setback, or its author has taken it back.
@@ -284,9 +283,7 @@ impl<'a> ProposalHistory<'a> {
         // The votes on the steps of a founding are cast without a person (G14).
         let is_founding = self.page.founder().is_some() && proposal.register() == Register::Roster;
         // The newcomers of a batch approve its remaining additions as they finish joining (G4).
-        let is_batched = |batch: &Statement| {
-            batch.as_batch().is_some_and(|batch| batch.operations.binary_search(&id).is_ok())
-        };
+        let is_batched = |batch: &Statement| contains_operation(batch, &id);
         let awaits_newcomers = proposal.is_addition() && self.page.batches().any(is_batched);
         let cause = if is_founding || awaits_newcomers {
             None

@@ -150,6 +150,6 @@ fn batch_operations(statement: &Statement) -> &[Id] {
     statement.as_batch().map_or(&[], |batch| &batch.operations)
 }
 
-fn contains_operation(batch: &Statement, id: &Id) -> bool {
+pub(super) fn contains_operation(batch: &Statement, id: &Id) -> bool {
     batch_operations(batch).binary_search(id).is_ok()
 }

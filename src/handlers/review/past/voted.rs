@@ -15,7 +15,7 @@ use djdns_history::Records;
 
 use super::{ChangeDescriber, add_votes};
 use crate::{
-    Api, batch as batch_report,
+    Api, batch,
     limits::REVIEW_OWN_VOTES_MAX,
     operations,
     proposals::add_change_details,
@@ -44,34 +44,19 @@ pub(in crate::review) fn list_voted_proposals(
         }
         let mut reviewer = ChangeDescriber::new(api, &page);
         let mut reviews = reviewer.describe_with_details(&ids, &keys)?;
-        let seats = SeatAvailability::new(&page, &attendance);
-        let mut batches = Vec::new();
-        let mut reports = Vec::new();
-        for review in &mut reviews {
-            if review.votes.is_none() {
-                let votes = records.votes(&review.id)?;
-                add_votes(&page, review, &votes, &keys);
-            }
-            let Some(statement) = reviewer.find_statement(&review.id) else { continue };
-            match statement.as_batch() {
-                Some(batch) => batches.push(batch_report::report_batch(
-                    node,
-                    &page,
-                    &seats,
-                    &statement,
-                    &batch.operations,
-                )),
-                None => reports
-                    .extend(operations::report_open_or_ended(node, &page, &seats, &review.id)),
-            }
+        for review in reviews.iter_mut().filter(|review| review.votes.is_none()) {
+            let votes = records.votes(&review.id)?;
+            add_votes(&page, review, &votes, &keys);
         }
-        operations::add_seal_delay(api, &page, &seats, &mut reports);
-        let list = ProposalList {
-            page: page.page().name().to_string(),
-            batches,
-            proposals: reports,
-            more: 0,
-        };
+
+        let seats = SeatAvailability::new(&page, &attendance);
+        let found = reviews.iter().filter_map(|review| reviewer.find_statement(&review.id));
+        let statements = Vec::from_iter(found);
+        let (batches, mut proposals) =
+            batch::report_proposals(node, &page, &seats, statements.iter());
+        operations::add_seal_delay(api, &page, &seats, &mut proposals);
+        let list =
+            ProposalList { page: page.page().name().to_string(), batches, proposals, more: 0 };
         let list = add_change_details(api, &page, list)?;
         pages.push(VotedProposals { page_id: page.page().id(), changes: reviews, list, has_more });
     }
