@@ -112,6 +112,11 @@ impl PageSummary {
         self.known_name().map_or_else(|| UNKNOWN_NAME.to_owned(), Name::to_string)
     }
 
+    /// Whether a user of this machine chose the page or takes part in it, so it is not stored only because of queries.
+    pub fn is_own(&self) -> bool {
+        !self.demonstration && self.kept.is_none_or(StorageReason::is_users_choice)
+    }
+
     pub fn is_too_large(&self) -> bool {
         self.damaged == Some(PageDamage::TooLarge)
     }

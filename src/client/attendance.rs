@@ -4,7 +4,7 @@ use djdns_api::{
     control::calls,
     excerpt::{ExcerptQuery, ExcerptSubject},
     limits::SHORT_LIST_ROWS,
-    report::{Member, PageReport, PageSummary, StorageReason, connections::ConnectionsReport},
+    report::{Member, PageReport, PageSummary, connections::ConnectionsReport},
     text::founding::founding_notice,
 };
 use djdns_base::{id::Id, key::PublicKey, util::sort::CompactSort};
@@ -104,7 +104,7 @@ impl Client {
     ) -> Result<Attendance> {
         let all = super::pages::lookup::list_current_pages(self)?;
         let demonstration_pages = all.iter().filter(|page| page.demonstration).count();
-        let mut chosen: Vec<PageSummary> = all.into_iter().filter(is_users_page).collect();
+        let mut chosen: Vec<PageSummary> = all.into_iter().filter(PageSummary::is_own).collect();
         let count = chosen.len();
         chosen.retain(|page| page.damaged.is_none());
         chosen.sort_compact_by_key(|page| !page.linked);
@@ -165,11 +165,6 @@ pub enum MemberListLength {
     All,
     /// The members who carry the most power, the strongest first.
     Short,
-}
-
-/// Whether a page is stored for the user, and not only because of queries.
-pub(super) fn is_users_page(page: &PageSummary) -> bool {
-    !page.demonstration && page.kept.is_none_or(StorageReason::is_users_choice)
 }
 
 /// This machine's view of keys and nodes.
@@ -254,7 +249,7 @@ impl<'k> AttendanceBuilder<'k> {
 
 #[cfg(test)]
 mod tests {
-    use djdns_api::report::connections::PeerRoute;
+    use djdns_api::report::{StorageReason, connections::PeerRoute};
     use djdns_base::{key::SecretKey, time::Timestamp, util::people::DisplayNames};
 
     use super::*;
@@ -289,13 +284,7 @@ mod tests {
     #[test]
     fn pages_fetched_for_queries_are_not_listed() {
         let page = |kept| PageSummary { kept: Some(kept), ..PageSummary::example("club.") };
-        assert!(
-            is_users_page(&page(StorageReason::Trusted))
-                && !is_users_page(&page(StorageReason::Hosted))
-        );
-        assert!(
-            !is_users_page(&page(StorageReason::Asked))
-                && !is_users_page(&page(StorageReason::Way))
-        );
+        assert!(page(StorageReason::Trusted).is_own() && !page(StorageReason::Hosted).is_own());
+        assert!(!page(StorageReason::Asked).is_own() && !page(StorageReason::Way).is_own());
     }
 }

@@ -25,7 +25,6 @@ use djdns_page::name::Name;
 
 use super::{
     Client, MemberMachine, MemberMachines, Result,
-    attendance::is_users_page,
     keys::{ring::Keyring, standing::is_in_sync},
     pages::lookup,
     signing,
@@ -153,7 +152,7 @@ fn find_gone_listings(client: &mut Client) -> Result<Vec<GoneMachineListing>> {
 
     let mut pages = lookup::list_current_pages(client)?;
     pages.retain(|page| !page.demonstration && page.damaged.is_none());
-    pages.sort_compact_by_key(|page| !is_users_page(page));
+    pages.sort_compact_by_key(|page| !page.is_own());
     pages.truncate(PAGES_MAX);
 
     let connections = client.connections(&DisplayNames::unnamed())?.unwrap_or_default();

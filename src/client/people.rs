@@ -16,9 +16,7 @@ use djdns_governance::presence::is_name;
 use djdns_page::name::Name;
 
 use super::{
-    Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result,
-    attendance::is_users_page,
-    key_prefix,
+    Change, Client, ClientError, ErrorKind, KeyRef, Proposal, ProposeOptions, Result, key_prefix,
     keys::{people::AddressBook, ring::Keyring, spelling::find_chosen_spelling},
     propose::batch::format_first_names,
     signing,
@@ -44,7 +42,7 @@ impl Client {
     /// The ids of the pages that the user chose, and whose names resolve here.
     pub fn own_page_ids(&mut self) -> Result<Vec<String>> {
         let mut pages = super::pages::lookup::list_current_pages(self)?;
-        pages.retain(|page| is_users_page(page) && page.damaged.is_none() && page.linked);
+        pages.retain(|page| page.is_own() && page.damaged.is_none() && page.linked);
         Ok(pages.into_iter().map(|page| page.page_id.to_string()).collect())
     }
 
@@ -71,7 +69,7 @@ impl Client {
     /// The pages in which a key of the user takes part, or else the pages that are stored for her.
     fn list_own_pages(&mut self) -> Result<Vec<PageSummary>> {
         let mut clubs = super::pages::lookup::list_current_pages(self)?;
-        clubs.retain(|page| is_users_page(page) && page.damaged.is_none());
+        clubs.retain(|page| page.is_own() && page.damaged.is_none());
         let keys =
             Keyring::open(self)?.load_all()?.0.iter().map(|key| key.file.public().raw()).collect();
         let own = self.call(calls::ListPagesOfKeys { keys })?;

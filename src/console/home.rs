@@ -41,7 +41,7 @@ pub(crate) fn view(console: &mut Console<'_>) -> Result<ConsoleView> {
     let is_pending =
         |page: &PageSummary| console.joins.iter().any(|join| join.page == page.page_id.to_string());
     let own: Vec<&PageSummary> =
-        pages.iter().filter(|page| pages::is_own_page(page) && !is_pending(page)).collect();
+        pages.iter().filter(|page| page.is_own() && !is_pending(page)).collect();
     let seated = own
         .iter()
         .take(PAGES_SEARCHED)

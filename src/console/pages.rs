@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use djdns_api::{
     excerpt::{ExcerptQuery, ExcerptSubject},
     light::LightCopyReport,
-    report::{PageSummary, StorageReason},
+    report::PageSummary,
     text::{display_domain_ascii, pages as remarks},
 };
 use djdns_base::id::Id;
@@ -78,14 +78,9 @@ const ROSTERS_READ_MAX: usize = 20;
 /// With more pages, the list has a search field (choice: a screen).
 const ROWS_WITHOUT_SEARCH: usize = 10;
 
-/// Whether a user of this machine chose the page, or participates in it.
-pub(super) fn is_own_page(page: &PageSummary) -> bool {
-    !page.demonstration && page.kept.is_none_or(StorageReason::is_users_choice)
-}
-
 /// The everyday word for a page.
 pub(super) fn page_kind_noun(page: &PageSummary) -> &'static str {
-    if is_own_page(page) && !page.name.is_root() { "club" } else { "page" }
+    if page.is_own() && !page.name.is_root() { "club" } else { "page" }
 }
 
 /// The unusual state of this machine's copy of a page, in a sentence and in detail. Staleness has its own notice.
@@ -141,7 +136,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
             || page.page_id.has_hex_prefix(&find)
     };
     let (own, rest): (Vec<_>, Vec<_>) =
-        pages.iter().filter(is_meant).partition(|page| is_own_page(page));
+        pages.iter().filter(is_meant).partition(|page| page.is_own());
     let (demonstration, mut fetched): (Vec<_>, Vec<_>) =
         rest.into_iter().partition(|page| page.demonstration);
     let copies = console.client.light_copy_reports(None).unwrap_or_default();
@@ -150,8 +145,7 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
 
     // Each page is listed once. The hierarchy has the linked pages, unless another list says more about them.
     let mut elsewhere: BTreeSet<Id> = BTreeSet::new();
-    for page in pages.iter().filter(|page| is_own_page(page) || describe_copy_state(page).is_some())
-    {
+    for page in pages.iter().filter(|page| page.is_own() || describe_copy_state(page).is_some()) {
         elsewhere.insert(page.page_id);
     }
     elsewhere.extend(copies.iter().map(|copy| copy.summary.page_id));
@@ -165,7 +159,8 @@ pub(crate) fn view(console: &mut Console<'_>, query: &FormFields) -> Result<Cons
         a .button href="found" { (icon(Icon::Plus)) "Found a club" }
         a .button .secondary href="join" { "Join a club" }
     };
-    let has_own = pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(is_own_page);
+    let has_own =
+        pages.iter().chain(copies.iter().map(|copy| &copy.summary)).any(PageSummary::is_own);
     let lead = html! { "Each club has its own names, sites and services." };
     let main = html! {
         (ui::page_header("Clubs", lead, html! { @if has_own && console.keys.is_some() { (begin) } }))
@@ -199,7 +194,7 @@ fn render_page_group(console: &mut Console<'_>, title: &str, pages: &[&PageSumma
     let body = html! {
         ul .rows {
             @for (n, page) in pages.iter().take(ROWS_SHOWN).enumerate() {
-                @let report = (n < ROSTERS_READ_MAX && is_own_page(page)).then(|| founding::load_page_if_small(console, page)).flatten();
+                @let report = (n < ROSTERS_READ_MAX && page.is_own()).then(|| founding::load_page_if_small(console, page)).flatten();
                 @let names = if n < ROSTERS_READ_MAX { count_names_in_use(console, page) } else { page.entries };
                 @let open = if n < ROSTERS_READ_MAX { console.client.count_undecided_proposals(page) } else { page.open_operations.saturating_sub(page.soft_entries) };
                 (render_page_row(page, names, open, report.and_then(|report| founding::describe_founding_state(&report, console.people))))
@@ -244,7 +239,7 @@ fn render_page_row(
         _ if page.damaged.is_some() || page.forked.is_some() => {
             ui::icon_tile(Icon::Error, StatusTone::Bad)
         }
-        _ if is_own_page(page) => ui::icon_tile(Icon::People, StatusTone::Good),
+        _ if page.is_own() => ui::icon_tile(Icon::People, StatusTone::Good),
         _ => ui::icon_tile(Icon::Page, StatusTone::Dim),
     };
     let name = html! { a href=(build_url("page", &[("id", &page.page_id.to_string())])) { (render_untrusted_text(&title(page))) } };

@@ -3,12 +3,9 @@
 use djdns_api::{
     limits::SHORT_LIST_ROWS,
     report::{Member, PageReport, machines::MachinesQuery},
-    text::display_domain_ascii,
+    text::{display_domain_ascii, vote_flow::format_share},
 };
-use djdns_base::{
-    key::PublicKey,
-    util::{plural::format_percent, sort::CompactSort},
-};
+use djdns_base::{key::PublicKey, util::sort::CompactSort};
 use djdns_client::machine_states::MemberMachineStatus;
 use djdns_governance::limits::LARGE_PAGE_MEMBERS;
 use maud::{Html, html};
@@ -145,17 +142,10 @@ fn machine_lines(states: &[MemberMachineStatus], member: &Member) -> Html {
     }
 }
 
-fn format_vote_share(basis_points: u32) -> String {
-    match basis_points {
-        0 => "less than 0.01 %".to_owned(),
-        _ => format_percent(basis_points),
-    }
-}
-
 /// A participant's share if the shares differ, and to whom the vote is lent. The user's own loans stand beside their buttons.
 fn render_vote_share(console: &Console<'_>, one: &Member, is_equal: bool, is_own: bool) -> Html {
     html! {
-        @if !is_equal { " · " (format_vote_share(one.share_bp)) " of the votes" }
+        @if !is_equal { " · " (format_share(one.share_bp)) " of the votes" }
         @if !is_own && !one.delegates.is_empty() { p { "Lends " (lending::describe_loans(console, one)) } }
     }
 }

@@ -5,8 +5,8 @@
 
 use std::{cmp::Ordering, net::SocketAddr};
 
-use djdns_base::util::{plural::to_strings, version::compare_minor_versions};
-use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error};
+use djdns_base::util::{serde_text, version::compare_minor_versions};
+use serde::{Deserialize, Serialize};
 
 use crate::error::{client::ClientError, daemon::DaemonError};
 
@@ -18,7 +18,7 @@ pub struct Greeting {
     #[serde(rename = "daemon")]
     pub process: u32,
     /// The addresses for plain DNS.
-    #[serde(serialize_with = "write_addresses", deserialize_with = "read_addresses")]
+    #[serde(with = "serde_text::addresses")]
     pub dns: Vec<SocketAddr>,
 }
 
@@ -44,15 +44,6 @@ impl Greeting {
             }
         }
     }
-}
-
-fn write_addresses<S: Serializer>(all: &[SocketAddr], serializer: S) -> Result<S::Ok, S::Error> {
-    to_strings(all).serialize(serializer)
-}
-
-fn read_addresses<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<SocketAddr>, D::Error> {
-    let texts = Vec::<String>::deserialize(deserializer)?;
-    texts.iter().map(|text| text.parse().map_err(D::Error::custom)).collect()
 }
 
 #[cfg(test)]

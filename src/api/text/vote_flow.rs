@@ -35,10 +35,10 @@ fn person_text(key: &PublicKey) -> RichText {
 }
 
 /// A share in basis points that is not zero, but may have been rounded down to zero.
-pub fn format_share(basis_points: u16) -> String {
-    match basis_points {
+pub fn format_share(basis_points: impl Into<u32>) -> String {
+    match basis_points.into() {
         0 => "less than 0.01 %".to_owned(),
-        _ => format_percent(basis_points),
+        share => format_percent(share),
     }
 }
 

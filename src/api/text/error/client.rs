@@ -123,10 +123,7 @@ fn describe_missing_key(name: Option<&str>, is_elsewhere: bool) -> Message {
     if is_elsewhere {
         return missing
             .step(step!("Import your key from its exported copy: " ["djdns key import NAME FILE"]))
-            .step(
-                step!("With a recovery code, run " ["djdns join INVITATION --recover"])
-                    .action(RemedyPlace::Joining),
-            )
+            .step(steps::recover_key("With a recovery code, run "))
             .step(step!("A key from " ["djdns key new NAME"] " cannot vote until the participants add it"));
     }
 
