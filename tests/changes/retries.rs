@@ -40,6 +40,20 @@ fn a_retried_rename_moves_the_name_as_it_is_now() {
 }
 
 #[test]
+fn a_retried_rename_leaves_no_record_that_points_to_the_old_name() {
+    let zone = "nas A 192.0.2.20\nnas MX 10 nas.ourclub.\n_smb._tcp.nas SRV 0 0 445 nas.ourclub.\n";
+    let mut club = Club::new(3, zone, "");
+    club.run(RENAME);
+    let_ben_win(&mut club, "set nas.ourclub 192.0.2.30");
+
+    retry_and_pass(&mut club, "ann");
+    let zone = club.zone();
+    assert!(!zone.contains("nas"), "{zone}");
+    assert!(zone.contains("storage MX 10 storage.ourclub.\n"), "{zone}");
+    assert!(zone.contains("_smb._tcp.storage SRV 0 0 445 storage.ourclub.\n"), "{zone}");
+}
+
+#[test]
 fn a_retry_follows_a_rename() {
     let check = |lost: &str, expected: &str| {
         for is_sealed in [false, true] {

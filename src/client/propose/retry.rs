@@ -187,9 +187,13 @@ fn retry_names(
     for (from, to) in &intent.renames {
         let sets = plan.fetch_records(client, std::slice::from_ref(from))?.concat();
         let rename = rename::plan_rename(client, &plan, from, to, sets)?;
-        for RecordMove { from, to, sets } in rename.moves {
+
+        // The records of a move have their new targets already, so they may differ from the records to delete.
+        let old_names = Vec::from_iter(rename.moves.iter().map(|moved| moved.from.clone()));
+        let old_records = plan.fetch_records(client, &old_names)?;
+        for (RecordMove { from, to, sets }, old) in rename.moves.into_iter().zip(old_records) {
             retry.push_delta(&plan, to, EntryDelta::new(&[], &sets), Some(0));
-            retry.push_delta(&plan, from, EntryDelta::new(&sets, &[]), Some(0));
+            retry.push_delta(&plan, from, EntryDelta::new(&old, &[]), Some(0));
         }
         retry.steps.extend(rename.references.into_iter().map(|edit| (edit, None)));
         notes.extend(rename.note);
