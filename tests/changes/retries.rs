@@ -54,6 +54,18 @@ fn a_retried_rename_leaves_no_record_that_points_to_the_old_name() {
 }
 
 #[test]
+fn the_author_of_a_retried_batch_is_no_other_member_who_approves_it() {
+    let mut club = Club::new(3, NAS, "");
+    club.run(RENAME);
+    let_ben_win(&mut club, "set nas.ourclub 192.0.2.30");
+    club.seal();
+    retry_and_pass(&mut club, "ann");
+
+    let history = club.run("page history ourclub --name nas");
+    assert!(history.contains("ann proposed this and replaced it by a later change."), "{history}");
+}
+
+#[test]
 fn a_retry_follows_a_rename() {
     let check = |lost: &str, expected: &str| {
         for is_sealed in [false, true] {

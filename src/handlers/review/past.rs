@@ -102,8 +102,13 @@ fn add_votes(page: &Governance, change: &mut ChangeDetails, votes: &[Vote], view
     };
     let against = list_voters(Choice::Reject);
     let mut agreed = list_voters(Choice::Approve);
+    let of_author = votes.iter().find(|vote| vote.voter.raw() == change.author);
+    let withdrawal = of_author.filter(|vote| vote.choice != Choice::Approve);
     if let Some(tally) = page.ended(&change.id).and_then(|ended| ended.tally) {
-        agreed.more = (tally.approvers as usize).saturating_sub(agreed.named.len());
+        // The tally still counts an author who has withdrawn after the end, as a retry does for a whole batch.
+        let unnamed = (tally.approvers as usize).saturating_sub(agreed.named.len());
+        let lacking = unnamed.saturating_sub(agreed.more + usize::from(withdrawal.is_some()));
+        agreed.more = agreed.more.min(unnamed) + lacking;
     }
 
     let cast = || votes.iter().filter(|vote| vote.choice != Choice::Withdraw);
@@ -116,8 +121,7 @@ fn add_votes(page: &Governance, change: &mut ChangeDetails, votes: &[Vote], view
     let lent = lent::report_lent_votes(page, viewers, &choice_of, Some(last_ballot));
     change.votes = Some(VoteSummary { agreed, against, own, lent, ..VoteSummary::default() });
 
-    let of_author = votes.iter().find(|vote| vote.voter.raw() == change.author);
-    if let Some(vote) = of_author.filter(|vote| vote.choice != Choice::Approve) {
+    if let Some(vote) = withdrawal {
         change.withdrawal = Some(classify_withdrawal(&vote.reason));
     }
 }
