@@ -52,8 +52,8 @@ pub(crate) const REVIEW_CITING_VOTERS_MAX: usize = 32;
 /// Missing voters up to which every combination is tried when votes are lent (choice: 256 combinations).
 pub(crate) const REVIEW_COMBINED_VOTERS_MAX: usize = 8;
 
-/// Final changes that are searched for changes that a member has not seen (choice: some tenths of a second, once).
-pub(crate) const UNSEEN_CHANGES_READ_MAX: usize = 8192;
+/// Final changes that are searched for changes that a member has not seen (choice: about 50 ms. The list says if earlier ones remain).
+pub(crate) const UNSEEN_CHANGES_READ_MAX: usize = 1024;
 
 /// A user's own votes that are listed for one page (choice: a few screens).
 pub(crate) const REVIEW_OWN_VOTES_MAX: usize = 10;
