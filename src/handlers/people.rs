@@ -1,6 +1,6 @@
 //! Responds to requests about changes of people, and about a participant's own proposals.
 
-mod intent;
+pub(crate) mod intent;
 mod more_votes;
 pub(crate) mod own_proposals;
 mod reported;

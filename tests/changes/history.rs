@@ -128,6 +128,32 @@ fn explain_finds_a_name_in_a_batch() {
 }
 
 #[test]
+fn the_history_of_either_name_shows_a_rename() {
+    let mut club = Club::new(3, "nas A 192.0.2.20\ntv CNAME nas\n", "");
+    let id = club.run("names rename nas.ourclub disks --as ann");
+    let proposal = format!("(proposal {})", &id[..8]);
+    let read = |club: &mut Club, name| said(club, &format!("page history ourclub --name {name}"));
+
+    for name in ["nas", "disks"] {
+        let open = "ann wants to rename nas.ourclub to disks.ourclub";
+        assert_has(&read(&mut club, name), &[open, &proposal]);
+    }
+
+    club.run(&format!("vote ourclub {id} --as ben"));
+    club.seal();
+    for name in ["nas", "disks"] {
+        let history = read(&mut club, name);
+        assert_has(&history, &["ann renamed nas.ourclub to disks.ourclub", &proposal]);
+        assert_lacks(&history, "tv.ourclub");
+    }
+
+    // A name that only points to the renamed name has its own change.
+    let history = read(&mut club, "tv");
+    assert_has(&history, &["ann made tv.ourclub point to disks.ourclub"]);
+    assert_lacks(&history, "renamed");
+}
+
+#[test]
 fn the_inbox_lists_each_unseen_change_once() {
     let mut club = Club::new(3, WWW, "");
     pass(&mut club, "set --page ourclub own A 192.0.2.5 --as cleo", "ben");

@@ -29,7 +29,7 @@ use djdns_page::{
 use crate::limits::{RENAME_OPERATIONS_MAX, RENAME_STEPS_MAX};
 
 /// Reads the intents in the proposals of one page.
-pub(super) struct IntentReader<'a> {
+pub(crate) struct IntentReader<'a> {
     node: &'a Node,
     page: &'a Governance,
     records: Records<'a>,
@@ -38,7 +38,7 @@ pub(super) struct IntentReader<'a> {
 }
 
 impl<'a> IntentReader<'a> {
-    pub(super) fn new(node: &'a Node, page: &'a Governance) -> Result<IntentReader<'a>, Failure> {
+    pub(crate) fn new(node: &'a Node, page: &'a Governance) -> Result<IntentReader<'a>, Failure> {
         let records = node.records(&page.page().id())?;
         Ok(IntentReader { node, page, records, renames: BTreeMap::new() })
     }
@@ -272,7 +272,8 @@ impl<'a> IntentReader<'a> {
             || matches!(self.records.outcome(id)?, Some(Outcome::Sealed(_))))
     }
 
-    fn list_renames(&mut self, batch: Id) -> Result<Vec<Rename>, Failure> {
+    /// The renames in a batch.
+    pub(crate) fn list_renames(&mut self, batch: Id) -> Result<Vec<Rename>, Failure> {
         if let Some(known) = self.renames.get(&batch) {
             return Ok(known.clone());
         }

@@ -4,6 +4,7 @@
 
 pub(super) mod events;
 pub(super) mod last_change;
+mod name_scope;
 pub(crate) mod proposal;
 mod replaced_keys;
 pub(super) mod unseen;

@@ -12,13 +12,14 @@ use djdns_history::Records;
 use djdns_page::name::Owner;
 
 use super::{
-    ChangeDescriber, FinalSeal, add_votes, list_final_changes, load_operations, replaced_keys,
+    ChangeDescriber, FinalSeal, add_votes, list_final_changes, load_operations,
+    name_scope::NameScope, replaced_keys,
 };
 use crate::{Api, fates};
 
 /// The proposals of these seals, ballots, batches and operations, which are in the order of the history: newest first.
 ///
-/// With `name`, the cards show only the changes of that name and of the names below it.
+/// With `name`, the cards show only the changes of that name and of the names below it, and the other halves of their renames.
 pub(in crate::review) fn build_proposal_cards(
     api: Api<'_>,
     page: &Governance,
@@ -27,9 +28,7 @@ pub(in crate::review) fn build_proposal_cards(
 ) -> Result<EventCards, Failure> {
     let records = api.node.records(&page.page().id())?;
     let mut reviewer = ChangeDescriber::new(api, page);
-    let list_operations = |name| records.at_or_below(name).map(|row| row.map(|(id, _)| id));
-    let named =
-        name.map(|name| list_operations(name).collect::<Result<HashSet<Id>, _>>()).transpose()?;
+    let mut named = name.map(|name| NameScope::new(api.node, page, name)).transpose()?;
 
     let mut seals = Vec::new();
     let mut targets = Vec::new();
@@ -41,7 +40,9 @@ pub(in crate::review) fn build_proposal_cards(
             }
         } else if let Some(record) = api.node.stored_seal(&page.page().id(), event) {
             let mut seal = FinalSeal::new(&records, Timestamp(record.seal.time), record.contents)?;
-            named.iter().for_each(|named| keep_operations(&mut seal, named));
+            if let Some(named) = &mut named {
+                named.narrow_seal(&mut seal)?;
+            }
             seals.push((*event, seal));
         }
     }
@@ -84,15 +85,6 @@ pub(in crate::review) fn build_proposal_cards(
     Ok(EventCards { cards: cards.collect(), failures, replaced_keys })
 }
 
-/// Removes everything but these operations from a seal.
-fn keep_operations(seal: &mut FinalSeal, kept: &HashSet<Id>) {
-    seal.presences.clear();
-    seal.groups.retain_mut(|group| {
-        group.operations.retain(|id| kept.contains(id));
-        !group.operations.is_empty()
-    });
-}
-
 /// How an ended proposal has failed, unless its author has taken it back.
 fn find_failure_state(
     reviewer: &ChangeDescriber<'_>,
@@ -110,7 +102,7 @@ struct CardGrouping<'a> {
     /// The operations and batches that have a card at their seal.
     final_cards: HashSet<Id>,
     /// The operations that may be shown, if the history is about one name.
-    named: Option<HashSet<Id>>,
+    named: Option<NameScope<'a>>,
     /// The result of [`CardGrouping::split_batch`] for each batch so far.
     parts: HashMap<Id, Option<Vec<Id>>>,
 }
@@ -147,10 +139,11 @@ impl CardGrouping<'_> {
     }
 
     /// The operations that are not final, if the batch has become final in parts or is also about other names.
-    fn split_batch(&self, id: Id) -> Result<Option<Vec<Id>>, Failure> {
+    fn split_batch(&mut self, id: Id) -> Result<Option<Vec<Id>>, Failure> {
         let Some(batch) = self.records.proposal(&id)? else { return Ok(None) };
         let operations = batch.operations();
-        if self.named.as_ref().is_some_and(|named| !operations.iter().all(|id| named.contains(id)))
+        if let Some(named) = &mut self.named
+            && !named.covers_batch(&batch)?
         {
             return Ok(Some(Vec::new()));
         }
