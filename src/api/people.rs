@@ -87,9 +87,10 @@ pub enum Intent {
 }
 
 impl ProposalWithSetback {
-    /// Whether these digits begin its id, or the id of one of its operations that have the setback.
+    /// Whether these digits begin its id, the id of its request, or the id of one of its operations that have the setback.
     pub fn has_id_prefix(&self, prefix: &str) -> bool {
-        self.parts.set_back.iter().chain([&self.change.id]).any(|id| id.has_hex_prefix(prefix))
+        let own = [self.change.id, self.change.shown_id()];
+        self.parts.set_back.iter().chain(&own).any(|id| id.has_hex_prefix(prefix))
     }
 
     /// Whether it helps to propose the change again. Rejections stand while the rejected proposal is open.

@@ -15,7 +15,7 @@ use djdns_node::Node;
 use super::{petitions, survey};
 use crate::limits::REQUEST_OPERATIONS_MAX;
 
-/// The operations whose approvals cite a request. Those that have failed count only if all have.
+/// The operations whose approvals cite a request. Failed operations count only if no change of a name is left.
 fn list_operations(records: &Records<'_>, request: &Id) -> Result<BTreeSet<Id>, Failure> {
     let mut live = BTreeSet::new();
     let mut failed = BTreeSet::new();
@@ -26,7 +26,30 @@ fn list_operations(records: &Records<'_>, request: &Id) -> Result<BTreeSet<Id>, 
             Some(_) => failed.extend(record.operations()),
         }
     }
-    Ok(if live.is_empty() { failed } else { live })
+    if failed.is_empty() {
+        return Ok(live);
+    }
+
+    // The record of an owner stays open when the change of its name fails, and belongs to that failure.
+    if live.is_empty() || !has_name_change(records, &live)? && has_name_change(records, &failed)? {
+        live.append(&mut failed);
+    }
+    Ok(live)
+}
+
+fn has_name_change(records: &Records<'_>, operations: &BTreeSet<Id>) -> Result<bool, Failure> {
+    for id in operations {
+        if !is_owner_record(records, id)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Whether an operation writes the record of a name's owner.
+fn is_owner_record(records: &Records<'_>, id: &Id) -> Result<bool, Failure> {
+    let register = records.proposal(id)?.and_then(|record| Some(record.change()?.register()));
+    Ok(matches!(register, Some(Register::Entry(name)) if owned_name_for_record(&name).is_some()))
 }
 
 /// The change of a name, if the only other operation writes the record of its owner. A vote on it covers both (G15).
@@ -40,9 +63,7 @@ fn find_sole_change(
 
     let mut changes = Vec::new();
     for id in operations {
-        let register = records.proposal(id)?.and_then(|record| Some(record.change()?.register()));
-        if !matches!(register, Some(Register::Entry(name)) if owned_name_for_record(&name).is_some())
-        {
+        if !is_owner_record(records, id)? {
             changes.push(*id);
         }
     }

@@ -111,6 +111,25 @@ fn a_withdrawn_or_replaced_proposal_says_so() {
 }
 
 #[test]
+fn a_lost_request_keeps_its_id() {
+    let mut club = Club::new(4, NAS, "");
+    club.run("key new zoe");
+    let request = propose(&mut club, "request ourclub set shop A 192.0.2.4 --as zoe");
+    club.run(&format!("vote ourclub {request} --as ann"));
+    let winner = propose(&mut club, "set shop.ourclub 192.0.2.9 --as ben");
+    club.run(&format!("vote ourclub {winner} --as cleo"));
+
+    // The seal ends the change of the name, and leaves the record of its owner open.
+    club.seal();
+    club.says("inbox --as ann", 0, &format!("`djdns retry {request}`"));
+    club.says("page history ourclub --name shop", 0, &format!("(proposal {request})"));
+
+    club.run(&format!("retry {request} --yes --as ann"));
+    club.approve_all("host", "dan");
+    assert!(club.zone().contains("shop A 192.0.2.4\n"));
+}
+
+#[test]
 fn a_lost_or_expired_proposal_says_so() {
     let mut club = Club::new(3, NAS, "");
     let lost = propose(&mut club, "set nas.ourclub 192.0.2.77 --as cleo");
