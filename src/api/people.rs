@@ -81,6 +81,8 @@ pub enum Intent {
         /// The failed operations that are still open, and that she still approves.
         open: BTreeMap<Id, Owner>,
     },
+    /// She has approved these requests, so the change is their authors'.
+    Requests(Vec<Id>),
     Link(SetLink),
     /// In the order in which the changes build on each other.
     Roster(Vec<RosterChange>),

@@ -155,3 +155,44 @@ fn a_retry_of_a_rejected_rename_keeps_the_rejections() {
     assert_eq!(club.inbox("host", "ann").1, [rename]);
     assert_eq!(club.approve_all("host", "ben"), 0);
 }
+
+#[test]
+fn a_retried_alias_follows_its_target() {
+    let mut club = Club::new(3, NAS, "");
+    club.run("set tv.ourclub nas.ourclub --as ann");
+    let_ben_win(&mut club, "set tv.ourclub 192.0.2.9");
+    let_ben_win(&mut club, "names rename nas.ourclub box");
+
+    club.run("retry --yes --as ann");
+    assert_eq!(club.approve_all("host", "cleo"), 1);
+    assert!(club.zone().ends_with("tv CNAME box.ourclub.\n"));
+}
+
+#[test]
+fn a_retried_rename_says_that_its_name_is_gone() {
+    let mut club = Club::new(3, "nas A 192.0.2.20\n", "");
+    club.run(RENAME);
+    let_ben_win(&mut club, "delete nas.ourclub");
+    club.says("retry --as ann", 1, "`nas` has been removed since");
+}
+
+#[test]
+fn a_retry_approves_its_request_again() {
+    for (is_sealed, is_retry) in [(false, true), (true, true), (true, false)] {
+        let mut club = Club::new(3, NAS, "");
+        club.run("key new zoe");
+        let request = club.run("request ourclub set shop A 192.0.2.7 --as zoe");
+        let grant = format!("propose ourclub --from-request {request} --as ann");
+        club.run(&grant);
+        let_ben_win(&mut club, "set shop.ourclub TXT mine");
+        if is_sealed {
+            club.seal();
+        }
+
+        club.run(if is_retry { "retry --as ann" } else { &grant });
+        assert_eq!(club.inbox("host", "ann").1, [""; 0]);
+        club.says("inbox --as cleo", 0, "zoe");
+        assert_eq!(club.approve_all("host", "cleo"), 1);
+        assert_eq!(club.zone(), format!("{NAS}shop A 192.0.2.7\nshop TXT \"mine\"\n"));
+    }
+}

@@ -84,7 +84,7 @@ impl Client {
         let mut requests = Vec::new();
         let mut failures = Vec::new();
         for id in ids {
-            let parts = load_pending_parts(self, &proposer, &draft, &id.to_string());
+            let parts = load_pending_parts(self, &proposer, &draft, &id.to_string(), false);
             match parts.and_then(|parts| verify_request(self, &proposer, parts)) {
                 Ok(request) => {
                     requests.push(request);
@@ -129,21 +129,50 @@ pub(super) fn propose_requested_change(
         Vec::new(),
         0,
     )?;
-    let parts = load_pending_parts(client, &proposer, &draft, prefix)?;
+    let parts = load_pending_parts(client, &proposer, &draft, prefix, false)?;
     if let [petition] = &parts[..]
         && let Some(joining) = petition.joining()
     {
         return Ok((propose_admission(client, proposer, petition, &joining)?, None));
     }
     let requests = [verify_request(client, &proposer, parts)?];
-    let proposed = submit_requests(client, &proposer, draft.page, &requests)?;
-    let operations = proposed.finish_request(client, &proposer, &requests, 0)?;
+    propose_verified(client, &proposer, draft.page, &requests)
+}
+
+/// [`propose_requested_change`] for the requests of a failed proposal. With `has_lost`, that proposal need not have ended yet.
+pub(super) fn propose_requests_again(
+    client: &mut Client,
+    proposer: &Proposer,
+    ids: &[Id],
+    has_lost: bool,
+) -> Result<(Proposal, Option<ProposedBatch>)> {
+    let author = proposer.key.public();
+    let draft = signing::fetch_participant_draft(client, &proposer.page, &author, Vec::new(), 0)?;
+    let mut requests = Vec::new();
+    for id in ids {
+        let parts = load_pending_parts(client, proposer, &draft, &id.to_string(), has_lost)?;
+        requests.push(verify_request(client, proposer, parts)?);
+    }
+    propose_verified(client, proposer, draft.page, &requests)
+}
+
+fn propose_verified(
+    client: &mut Client,
+    proposer: &Proposer,
+    page: Id,
+    requests: &[VerifiedRequest],
+) -> Result<(Proposal, Option<ProposedBatch>)> {
+    let proposed = submit_requests(client, proposer, page, requests)?;
+    let mut operations = Vec::new();
+    for place in 0..requests.len() {
+        operations.extend(proposed.finish_request(client, proposer, requests, place)?);
+    }
     let first =
         client.fetch_proposal(&proposer.page, operations.first().copied().unwrap_or_default())?;
     let names =
         proposed.plan.changes.keys().filter(|name| owned_name_for_record(name).is_none()).count();
     let is_batch = names > 1 || operations.len() > 2;
-    Ok((first, is_batch.then(|| proposed.to_proposed_batch(&proposer, operations))))
+    Ok((first, is_batch.then(|| proposed.to_proposed_batch(proposer, operations))))
 }
 
 /// The verified parts of a request to this page that can still be granted.
@@ -152,6 +181,7 @@ fn load_pending_parts(
     proposer: &Proposer,
     draft: &Draft,
     prefix: &str,
+    has_lost: bool,
 ) -> Result<Vec<Petition>> {
     let (report, parts) = client.fetch_verified_request(prefix)?;
     if parts.iter().any(|part| part.page() != draft.page) {
@@ -163,7 +193,8 @@ fn load_pending_parts(
         }
         .into());
     }
-    if report.state != PetitionState::Waiting && !report.has_lapsed() {
+    let is_free = report.has_lapsed() || has_lost && report.state == PetitionState::TakenUp;
+    if report.state != PetitionState::Waiting && !is_free {
         let is_open = report.proposal_state == Some(ProposalState::Open);
         let page = proposer.page.clone();
         let open_proposal = report.proposal.filter(|_| is_open);

@@ -25,6 +25,7 @@ use djdns_page::{
 use super::{
     batch::{ProposedBatch, format_first_names},
     entry::EntryRecordSets,
+    from_petition::propose_requests_again,
     members::{MemberChange, ProposedMembers},
     plan::{EditPlan, NameEdit},
     proposer::Proposer,
@@ -95,6 +96,13 @@ impl Client {
                 plan.marks.retry_of = Some(failed.change.id);
                 plan.retried = open;
                 retry_names(self, plan, intent, yes)
+            }
+            Intent::Requests(ids) => {
+                let has_lost = failed.is_retry_useful();
+                Ok(match propose_requests_again(self, &proposer, &ids, has_lost)? {
+                    (_, Some(batch)) => RetryOutcome::Batch(Box::new(batch)),
+                    (operation, None) => RetryOutcome::Operation(Box::new(operation)),
+                })
             }
             Intent::Link(link) => {
                 let operation = proposer.propose_relink(self, link.owner, link.page)?;
@@ -186,6 +194,12 @@ fn retry_names(
     let mut notes = Vec::new();
     for (from, to) in &intent.renames {
         let sets = plan.fetch_records(client, std::slice::from_ref(from))?.concat();
+        if sets.is_empty() {
+            return Err(ClientError::refused(
+                message!("nothing was proposed, because `{from}` has been removed since")
+                    .step(format!("If you want `{to}` all the same, add it as a new name")),
+            ));
+        }
         let rename = rename::plan_rename(client, &plan, from, to, sets)?;
 
         // The records of a move have their new targets already, so they may differ from the records to delete.

@@ -1,6 +1,6 @@
 //! Collects the facts from which [`djdns_page::intent`] derives what a failed proposal meant, and finds the renames since then.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use djdns_api::{failure::Failure, people::Intent};
 use djdns_base::{
@@ -23,6 +23,7 @@ use djdns_page::{
     entry::{RecordSet, RecordSets},
     intent::{FailedChange, NameIntent, Progress, follow_renames},
     name::Owner,
+    relations::find_targets_in_page,
     renaming::open::{ChangeGroup, EntryChange, Rename},
 };
 
@@ -61,6 +62,7 @@ impl<'a> IntentReader<'a> {
         let mut roster = Vec::new();
         let mut added_types = Vec::new();
         let mut open = BTreeMap::new();
+        let mut requests = BTreeSet::new();
         for id in ids {
             let vote = self.records.vote(&id, author)?;
             let mut progress = match &vote {
@@ -77,6 +79,10 @@ impl<'a> IntentReader<'a> {
                 None if is_wanted => return Err(missing()),
                 None => continue,
             };
+            let is_settled = entry_set(&record).is_some_and(|set| settled.contains(&set.owner));
+            let citation = vote.as_ref().and_then(|vote| vote.reason.marks.citation.as_ref());
+            requests.extend(citation.filter(|_| is_wanted && !is_settled).map(|it| it.request));
+
             match record.change() {
                 Some(Change::SetLink(link)) if is_wanted => links.push(link.clone()),
                 Some(Change::SetRoster(set)) if is_wanted => roster.push(set.change.clone()),
@@ -84,7 +90,7 @@ impl<'a> IntentReader<'a> {
                     if is_wanted && self.page.proposal(&id).is_some() {
                         open.insert(id, set.owner.clone());
                     }
-                    if is_wanted && settled.contains(&set.owner) {
+                    if is_wanted && is_settled {
                         progress = Progress::Settled;
                     }
                     added_types.extend(vote.into_iter().flat_map(|it| it.reason.marks.added_types));
@@ -96,6 +102,11 @@ impl<'a> IntentReader<'a> {
                 _ => {}
             }
         }
+
+        if !requests.is_empty() {
+            return Ok(Intent::Requests(requests.into_iter().collect()));
+        }
+        self.follow_targets(&mut changes)?;
 
         let is_member =
             |it: &RosterChange| matches!(it, RosterChange::Add(_) | RosterChange::Remove(_));
@@ -115,6 +126,25 @@ impl<'a> IntentReader<'a> {
                     .step("Propose its changes one by one"),
             )),
         }
+    }
+
+    /// Adds the renames of the names that the changes point to, unless they change these names too.
+    fn follow_targets(&mut self, changes: &mut [FailedChange]) -> Result<(), Failure> {
+        let changed = BTreeSet::from_iter(changes.iter().map(|change| change.owner.clone()));
+        for change in changes {
+            for owner in find_targets_in_page(self.page.page().name(), &change.delta.after) {
+                if changed.contains(&owner) || !self.page.ratified(&owner).0.is_empty() {
+                    continue;
+                }
+                let removal = self.page.version(&Register::Entry(owner.clone()));
+                if let Some(parent) = self.records.proposal(&removal)?.and_then(|it| it.builds_on())
+                {
+                    let target = SetEntry { owner, parent, sets: Vec::new() };
+                    change.later_renames.extend(self.list_later_renames(&target)?);
+                }
+            }
+        }
+        Ok(())
     }
 
     /// `before` is `None` if the log does not reach back so far.

@@ -12,7 +12,7 @@ use djdns_governance::{
     operation::{Change, Operation, Register, RosterChange},
     statement::Statement,
 };
-use djdns_history::Vote;
+use djdns_history::{ProposalRecord, Vote};
 use djdns_node::{limits::REVIEW_ROSTER_STEPS_MAX, petitions::inbox::objections};
 use djdns_page::delta::EntryDelta;
 
@@ -33,7 +33,7 @@ impl ProposalHistory<'_> {
         for row in rows.iter_mut().filter(|row| row.has_failed()) {
             let Some(record) = self.records.proposal(&row.id)? else { continue };
             let Some(failed) = record.statement.as_operation() else { continue };
-            if record.retried_by.contains(author) {
+            if record.retried_by.contains(author) || self.is_granted_again(&record)? {
                 row.is_settled = true;
                 continue;
             }
@@ -75,6 +75,21 @@ impl ProposalHistory<'_> {
             row.is_settled = delta.is_settled(served.as_slice(), &later);
         }
         Ok(())
+    }
+
+    /// Whether an operation was for a request that has a later proposal.
+    fn is_granted_again(&self, failed: &ProposalRecord) -> Result<bool, Failure> {
+        let Some(citation) = &failed.request else { return Ok(false) };
+        for other in self.records.for_request(&citation.request) {
+            let other = other?;
+            let is_sibling = |batch: &Id| other.id() == *batch || other.batches.contains(batch);
+            if other.arrival.number > failed.arrival.number
+                && !failed.batches.iter().any(is_sibling)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether a vote was for a request that its author has replaced. A retry would bring its outdated records back.
