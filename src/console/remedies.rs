@@ -32,7 +32,7 @@ pub(crate) fn step_id(step: &RemedyStep) -> Id {
     Id::hash(&[StepAction::from(step.clone()).0.as_bytes()])
 }
 
-/// A button for each action of a problem. A read-only console has only those that lead to a view.
+/// A button for each action of a problem. A read-only console has only the links to views.
 pub(crate) fn render_remedy_buttons(console: &mut Console<'_>, problem: &Problem) -> Html {
     render_buttons(&problem.actions(), &mut |step| {
         console.keys?;

@@ -359,7 +359,8 @@ fn problem_count_metric(problems: &[Problem]) -> Family {
                 .iter()
                 .filter(|problem| problem.severity == severity && problem.area() == area)
                 .count();
-            let (severity, area) = (severity.as_str().to_owned(), area.as_str().to_owned());
+            let severity = severity.as_str().to_owned();
+            let area = area.as_str().to_owned();
             let labels = vec![("severity", severity), ("area", area)];
             family = family.with(labels, count as f64);
         }

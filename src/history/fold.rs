@@ -1,6 +1,6 @@
 //! Turns the records of a log into rows, in the order of the log.
 //!
-//! A statement may come before or after those that it names: a ballot before its operation, or a batch before its operations.
+//! A statement may come before or after the statements that it names: a ballot before its operation, or a batch before its operations.
 
 mod outcomes;
 mod pending;
@@ -129,7 +129,7 @@ impl<'t> Fold<'t> {
         self.progress.seal = seal;
         self.progress.next.height = height;
 
-        // Any open proposal may have ended, and not only those that have just arrived.
+        // Any open proposal may have ended, and not only the newly arrived ones.
         self.progress.settled_at = None;
         self.arrived.clear();
     }

@@ -136,7 +136,7 @@ impl From<ClientError> for ToolFailure {
     }
 }
 
-/// The notes of a call as text, and those that are warnings also as data. Both can quote other people.
+/// The notes of a call as text, and its warnings also as data. Both can quote other people.
 fn describe_notes(notes: &[(NoteKind, Message)]) -> Value {
     let texts = notes.iter().map(|(kind, note)| format!("{}{}", kind.label(), note.to_text()));
     let warnings = notes.iter().filter(|(kind, _)| *kind == NoteKind::Warning);

@@ -77,7 +77,7 @@ impl AlbumIntent {
         let renumbers = after.iter().zip(&origins).any(is_moved) && has_no_gaps(after);
         let keeps_order = renumbers && origins.iter().flatten().is_sorted();
 
-        // The present songs in their places, without those that she removes.
+        // The present songs in their places, except the songs that she removes.
         let mut songs: Vec<Option<AlbumTrack>> = present.items.iter().cloned().map(Some).collect();
         let mut note_loss = |song: &AlbumTrack| replaced.push(format!("“{}”", song.track.title));
         for (at, old) in before.iter().enumerate().filter(|(at, _)| !origins.contains(&Some(*at))) {

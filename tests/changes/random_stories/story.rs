@@ -357,7 +357,7 @@ impl Story {
         }
     }
 
-    /// Prints each report that differs with the compared program, on the shared machine and on those that are offline.
+    /// Prints each report that differs with the compared program, on the shared machine and on the offline machines.
     pub fn compare_programs(&mut self) {
         if comparison::compared_program().is_none() {
             return;

@@ -102,7 +102,8 @@ pub(super) fn describe(
         OutdatedLink(link) => notice("outdated-link", links::describe_outdated_link(link))
             .remedy(Remedy::other(links::ask_parent(&link.name))),
         NotCarriedOver(problem) => {
-            let (pages, left) = (&problem.pages, &problem.left);
+            let pages = &problem.pages;
+let left = &problem.left;
             notice("not-carried-over", carry_over::describe_leftover_items(pages, left, true))
                 .remedy(carry_over::move_items(pages, left).map(Remedy::other))
         }
