@@ -7,7 +7,10 @@ use djdns_api::{
     testing::sample_problems,
     text::plain_text::join_lines,
 };
-use djdns_base::util::{message::Message, people::DisplayNames};
+use djdns_base::util::{
+    message::{Message, Step},
+    people::DisplayNames,
+};
 
 use super::markdown::{escape_text, render_paragraph, wrap_text};
 
@@ -15,7 +18,8 @@ const INTRODUCTION: &str = "\
 # Problems
 
 This page lists every problem that `djdns status`, the console and `/health` can report, with examples of its message. In the examples,
-a word in capitals stands for a path, a name or an error. [Status, logs and metrics](observing.md) says how to watch for problems.
+numbers are arbitrary, and a word in capitals stands for a path, a name or an error.
+[Status, logs and metrics](observing.md) says how to watch for problems.
 
 Each heading is the problem's `code` in `djdns status --json`, which stays the same in later versions. Messages change. The JSON also has
 a message's `fact`, `cause` and `steps`. The metric `djdns_problems` counts problems by two labels: the `severity`, and the `area`.
@@ -31,51 +35,17 @@ a message's `fact`, `cause` and `steps`. The metric `djdns_problems` counts prob
 /// The codes that programs may match, but that this version never reports.
 const UNREPORTED_CODES: [&str; 2] = ["older-daemon", "foreign"];
 
-/// What an example cannot say: the meaning of a message that is another layer's error, and the remedy of a message without a step.
-#[rustfmt::skip]
-const NOTES: &[(&str, &str)] = &[
-    ("addresses-overridden", "Remove these addresses, or change the names in the page."),
-    ("claim", "This machine cannot change the page of a claimed name. `djdns name release` gives the name up."),
-    ("daemon-certificate-not-renewed", "Fix the error, and run `djdns config reload`."),
-    ("daemon-domain-held-back", "Connect to a peer of the page before the secondaries' copies expire."),
-    ("daemon-not-reloaded", "Correct the file, and run `djdns config reload`."),
-    ("https-label-refused", "A label can no longer have a root certificate, for example because ICANN has delegated it."),
-    ("key-unusable", "One of the user's key files cannot be used. The message names the file and the error."),
-    ("light-copy-stale", "Wait for a peer. At a fork, fetch the whole page with `djdns page follow PAGE --whole`."),
-    ("page-missing", "Keep djdns running until a peer supplies the page, or import a bundle with `djdns page carry FILE`."),
-    ("page-refetching", "Keep djdns running until a peer supplies the page."),
-    ("participants-away", "The message has the command that proposes to remove them, or that renews the page if too few are left."),
-    ("peers-discovery-failed", "A way to find nodes on the local network does not work. The message has the error."),
-    ("public-names-no-valid-answers", "Name another resolver in `upstreams`."),
-    ("rule-down", "Check the network or VPN of these resolvers, and their addresses in `[rules]`."),
-    ("seal-pending", "Wait until the machines that the message names are on."),
-    ("setting-broken-link", "Correct the link, or remove it."),
-    ("setting-file-misnamed", "Rename the file."),
-    ("setting-file-unreadable", "Let the user of djdns read the file."),
-    ("setting-file-untrusted", "Let only administrators change the file."),
-    ("setting-in-file", "The configuration is invalid, or a line of it has no effect. `djdns config check` prints the same error."),
-    ("setting-public-page-missing", "Correct the name, or join the page."),
-    ("setting-rule-unused", "Remove the rule from `[rules]`."),
-    ("storage-copies-damaged", "That file lists the light copies. Fix the error, and restart djdns."),
-    ("storage-follow-settings-damaged", "Check `djdns page list`, and repeat `djdns page follow` for a page that has lost its options."),
-    ("storage-join-request-not-sent", "Fix the cause, and run `djdns join` again."),
-    ("storage-logs", "A page's log or the index of pages had a fault."),
-    ("storage-mail-unreadable", "If it is still needed, have its sender send it again."),
-    ("storage-outbox-failed", "Fix the error, and check `djdns request status`."),
-    ("storage-petition-unreadable", "If the request is still needed, have its author send it again."),
-    ("update-secrets-unreadable", "The file of secrets for updates cannot be read, so all updates are refused."),
-    ("upstreams-dropped", "All of them send queries back to djdns. Name another resolver in `upstreams`."),
-];
+/// What each code means, in lines of "CODE: TEXT". The text has a remedy only if no message of that code has a step.
+const MEANINGS: &str = include_str!("problems.txt");
 
-/// Messages count as one example if their facts begin with this many equal words (choice: what follows is mostly data).
-const OPENING_WORDS: usize = 8;
+/// The examples of one code (choice: a code with many causes would fill a screen).
+const EXAMPLES_MAX: usize = 2;
 
 /// The samples of one code.
 #[derive(Default)]
 struct Section {
     severities: BTreeSet<Severity>,
-    /// By the opening of their facts.
-    examples: BTreeMap<String, Message>,
+    examples: Vec<Message>,
 }
 
 impl Section {
@@ -84,25 +54,33 @@ impl Section {
 
         let message = problem.message(&DisplayNames::default());
         // A fact that is only another layer's error shows nothing.
-        if !message.to_text().contains(' ') {
-            return;
-        }
-        let opening: Vec<&str> = message.fact.split(' ').take(OPENING_WORDS).collect();
-        let example = self.examples.entry(opening.join(" ")).or_default();
-        if message.to_text().len() > example.to_text().len() {
-            *example = message;
+        if message.to_text().contains(' ') {
+            self.examples.push(message);
         }
     }
 
-    fn render(&self, code: &str) -> String {
-        let severities: Vec<&str> = self.severities.iter().rev().map(|it| it.as_str()).collect();
-        let note = NOTES.iter().find(|(of, _)| *of == code).map_or("", |(_, note)| note);
-        assert!(!note.is_empty() || !self.examples.is_empty(), "{code} needs a row in NOTES");
+    /// The shortest messages that have different steps. One without a step is shown only if there is no other.
+    fn choose_examples(&self) -> Vec<String> {
+        let list_steps =
+            |message: &Message| -> String { message.steps().map(Step::to_text).collect() };
+        let mut examples = Vec::from_iter(&self.examples);
+        if examples.iter().any(|message| !list_steps(message).is_empty()) {
+            examples.retain(|message| !list_steps(message).is_empty());
+        }
+        examples.sort_by_key(|message| message.to_text().len());
 
-        let lead = format!("Severity: {}. {note}", severities.join(" or "));
-        let mut text = format!("### `{code}`\n\n{}", render_paragraph(lead.trim_end()));
-        for example in self.examples.values() {
-            text += &wrap_text(&format!("- {}", escape_text(&join_lines(&example.to_text()))));
+        let mut seen = BTreeSet::new();
+        examples.retain(|message| seen.insert(list_steps(message)));
+        examples.into_iter().take(EXAMPLES_MAX).map(Message::to_text).collect()
+    }
+
+    fn render(&self, code: &str, meaning: &str) -> String {
+        let severities: Vec<&str> = self.severities.iter().rev().map(|it| it.as_str()).collect();
+        let lead = format!("{meaning} Severity: {}.", severities.join(" or "));
+
+        let mut text = format!("### `{code}`\n\n{}", render_paragraph(&lead));
+        for example in self.choose_examples() {
+            text += &wrap_text(&format!("- {}", escape_text(&join_lines(&example))));
         }
         if self.examples.is_empty() { text } else { text + "\n" }
     }
@@ -132,14 +110,20 @@ pub fn render_page() -> String {
 
     let codes: Vec<&str> = areas.values().flat_map(BTreeMap::keys).map(String::as_str).collect();
     assert_eq!(BTreeSet::from_iter(&codes).len(), codes.len(), "a code is in two areas");
-    for (code, _) in NOTES {
-        assert!(codes.contains(code), "no problem has the code {code}");
-    }
+    let meanings: BTreeMap<&str, &str> =
+        MEANINGS.lines().filter_map(|line| line.split_once(": ")).collect();
+    assert_eq!(
+        BTreeSet::from_iter(&codes),
+        meanings.keys().collect(),
+        "problems.txt needs a line for each code"
+    );
 
     let mut page = INTRODUCTION.to_owned();
     for (area, sections) in &areas {
         page += &format!("## Area `{}`\n\n{}\n\n", area.as_str(), describe_area(*area));
-        page.extend(sections.iter().map(|(code, section)| section.render(code)));
+        page.extend(
+            sections.iter().map(|(code, section)| section.render(code, meanings[code.as_str()])),
+        );
     }
     page
 }
