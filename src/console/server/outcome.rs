@@ -7,6 +7,7 @@ use djdns_api::{
     text::{
         review::standing::describe_proposal_state,
         sentence::{ReaderContext, words},
+        spelling::to_unicode_name,
     },
 };
 use djdns_client::{Choice, Client, Id, Petition, ProposalState, signing::KeyNames};
@@ -131,7 +132,16 @@ fn describe_outcome(
             "The change has enough votes. It takes effect when enough machines have signed it."
                 .to_owned()
         }
-        _ => outlook.iter().map(|text| text.line(reader)).collect::<Vec<_>>().join(" "),
+        _ => outlook.iter().map(|text| spell_line(text, reader)).collect::<Vec<_>>().join(" "),
     };
-    format!("{}\n{state}", headline(review).line(reader)).trim_end().to_owned()
+    format!("{}\n{state}", spell_line(&headline(review), reader)).trim_end().to_owned()
+}
+
+/// A sentence on one line, with its names in their own script, as the views have them.
+pub(crate) fn spell_line(text: &RichText, reader: ReaderContext<'_>) -> String {
+    let spell = |part: &SentencePart| match part {
+        SentencePart::Name(name) => SentencePart::Name(to_unicode_name(name)),
+        other => other.clone(),
+    };
+    RichText(text.0.iter().map(spell).collect()).line(reader)
 }

@@ -70,7 +70,7 @@ class Hierarchy(lab.Test):
         page = self.eve.json("found", "shop", "--alone", "--yes")
         type(self).shop = page["invitation"]
 
-        self.assertIn("because its name is shop.", says(self.ann, "propose", ".", "link", "store", page["page_id"]))
+        self.assertIn("because its name is shop", says(self.ann, "propose", ".", "link", "store", page["page_id"]))
         self.assertNotIn("shop", self.ann.run("page", "list"))
 
     def test_a_link_is_made_from_an_invitation(self):

@@ -140,7 +140,8 @@ fn propose_revert(
 ) -> Result<String, FormRefusal> {
     let revert = RevertPlan::prepare(client, page, id, &form.propose_options())?;
     let known = KeyNames::load(client);
-    let later = revert.describe_later_changes().map(|work| work.line(known.reader()));
+    let later =
+        revert.describe_later_changes().map(|work| outcome::spell_line(&work, known.reader()));
     if let Some(hindrance) = revert.find_blocker() {
         return Err(FormRefusal::new(hindrance.explain_for_final_change(later.as_deref())));
     }
