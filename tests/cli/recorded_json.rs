@@ -51,7 +51,7 @@ pub fn check_records(folder: &Path) {
             let value = serde_json::from_str(line).map_err(|error| format!("{error}: {line}"));
             let checked = value.and_then(|mut value: Value| {
                 let warnings = value.as_object_mut().and_then(|fields| fields.remove("warnings"));
-                warnings.map_or(Ok(()), |warnings| check(&CONTRACT["warnings"], &warnings))?;
+                warnings.map_or(Ok(()), |warnings| check(&CONTRACT["warning_list"], &warnings))?;
                 check_any(schemas.iter().copied(), &value)
             });
             refusals.extend(

@@ -64,7 +64,7 @@ pub(crate) struct ContractJson {
     /// The schema of a failure.
     failure: Schema,
     /// The schema of the field `warnings`, which any printed object can have.
-    warnings: Schema,
+    warning_list: Schema,
     /// The schemas to which the others refer (JSON Schema 2020-12).
     #[serde(rename = "$defs")]
     definitions: Map<String, Value>,
@@ -149,8 +149,8 @@ pub(crate) fn describe_commands(program: &Command) -> ContractJson {
     collect_commands(program, "", &mut generator, &mut commands);
 
     let failure = generator.subschema_for::<FailureJson>();
-    let warnings = generator.subschema_for::<Vec<MessageJson>>();
-    ContractJson { commands, failure, warnings, definitions: generator.take_definitions(true) }
+    let warning_list = generator.subschema_for::<Vec<MessageJson>>();
+    ContractJson { commands, failure, warning_list, definitions: generator.take_definitions(true) }
 }
 
 fn collect_commands(

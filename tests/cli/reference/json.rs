@@ -35,7 +35,7 @@ fn text(value: &Value) -> &str {
 pub fn render_page() -> String {
     let contract = read_contract();
     let failure = render_type(&contract["failure"]);
-    let warnings = render_type(&contract["warnings"]);
+    let warnings = render_type(&contract["warning_list"]);
     let mut page = format!(
         "{INTRODUCTION}A command that fails prints {failure}, unless it has a result to print.\n\
          If a command has warned before it prints an object, the object also has the field `warnings`: a {warnings}.\n\n## Commands\n\n"
