@@ -110,6 +110,6 @@ impl TrustProblem {
 
 impl From<TrustProblem> for Failure {
     fn from(problem: TrustProblem) -> Failure {
-        Failure::refused(problem.message(&djdns_base::util::people::DisplayNames::unnamed()))
+        Failure::refused(problem.message(&DisplayNames::unnamed()))
     }
 }

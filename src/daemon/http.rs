@@ -4,7 +4,11 @@ use std::{io, net::IpAddr, sync::Arc};
 
 use anyhow::bail;
 use arc_swap::ArcSwap;
-use djdns_api::problem::{BindFailure, DaemonProblem, Problem};
+use djdns_api::{
+    failure::Failure,
+    problem::{BindFailure, DaemonProblem, Problem},
+};
+use djdns_base::util::message::{message, step};
 use djdns_config::door::HttpListen;
 use djdns_dns::Access;
 use djdns_http::{Http, RunningServer, StatusProvider};

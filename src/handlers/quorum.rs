@@ -398,9 +398,23 @@ impl SeatAvailability<'_> {
         )
     }
 
-    /// Whether another node is known to be online.
-    pub(crate) fn is_online(&self, node: &RawKey) -> bool {
-        self.online.as_ref().is_some_and(|online| online.nodes.contains(node))
+    /// Whether a node is on right now. The sealing rules take a node for online until minutes after it has hung up.
+    pub(crate) fn is_on(&self, page: &Governance, node: &PublicKey) -> bool {
+        let attendance = self.attendance;
+        let is_online = self.online.as_ref().is_some_and(|it| it.nodes.contains(&node.raw()));
+        let met = attendance.met.as_ref().and_then(|met| met.get(node));
+        let has_hung_up = met.is_some_and(|met| {
+            attendance.now.since(*met) > HANG_UP_DELAY
+                && attendance.last_met(page, node) <= Some(*met)
+        });
+        attendance.is_own(node) || is_online && !has_hung_up
+    }
+
+    /// Whether too few nodes for a seal are [on](SeatAvailability::is_on). False if nothing is known of other nodes.
+    pub(crate) fn are_too_few_on(&self, page: &Governance) -> bool {
+        let is_on = |node: &PublicKey| self.is_on(page, node);
+        self.attendance.met.is_some()
+            && self.attendance.sum_power_where(page, page.page().roster(), is_on) < self.quorum
     }
 
     /// The participants whose nodes cannot sign the next seal.

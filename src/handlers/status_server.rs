@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
 use djdns_api::{
     control::socket_path,
-    failure::Failure,
     problem::{Problem, ProblemArea, Severity},
     report::running::{MirrorStats, PageStats, PeerStats, Stats, Times, UpstreamReport},
     text::problem::{
@@ -14,10 +13,7 @@ use djdns_api::{
 use djdns_base::{
     key::PublicKey,
     time::Timestamp,
-    util::{
-        message::{message, step},
-        people::{DisplayNames, DisplayWithNames},
-    },
+    util::people::{DisplayNames, DisplayWithNames},
 };
 use djdns_diagnostics::secondary::SecondaryState;
 use djdns_http::{

@@ -4,7 +4,6 @@
 //! votes, the missing votes depend on who votes, so the card has a range or an estimate. A requested album or site can be previewed only
 //! once a member has proposed it.
 
-use djdns_api::text::spelling::to_unicode_name;
 use djdns_api::{
     sentence::{ChangeReview, SentencePart},
     text::{

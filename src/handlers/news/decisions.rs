@@ -13,7 +13,7 @@ pub(crate) fn is_notable(page: &Governance, record: &ProposalRecord) -> bool {
 }
 
 /// The owner of the name that an operation changes.
-pub(crate) fn find_name_owner(page: &Governance, statement: &Statement) -> Option<PublicKey> {
+fn find_name_owner(page: &Governance, statement: &Statement) -> Option<PublicKey> {
     let Change::SetEntry(set) = &statement.as_operation()?.change else { return None };
     let name = owners::owned_name_for_record(&set.owner).unwrap_or_else(|| set.owner.clone());
     Some(owners::nearest_record(page, &name)?.key)

@@ -231,7 +231,7 @@ impl ActionError {
                 )
             }
             NotFounding { page } => message!(
-                "{} is not being founded, so --done has no effect",
+                "--done has no effect, because {} is not being founded",
                 quote_page_name(page)
             ),
             NotFounder { page } => message!(

@@ -25,7 +25,7 @@ pub(crate) fn describe_replacement(
     };
     let role = if is_participant { " (you are a participant)" } else { "" };
     let mut lines = vec![
-        format!("{} {source}", display_domain(&anchor.name)),
+        format!("{} {source}", display_domain(anchor.name)),
         // The ids are whole, because a forged page can begin with the same digits.
         format!("page in use: {}{role}", comparison.current),
         format!("new page:    {}", anchor.page),

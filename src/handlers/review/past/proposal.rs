@@ -123,6 +123,7 @@ pub(crate) fn card(api: Api<'_>, page: &Governance, id: Id) -> Result<ProposalCa
         state,
         is_open,
         final_since: seal.map(|seal| seal.time),
+        replaced_by: records.replacement(&record)?,
         not_voted,
         replaced_keys: replaced_keys::filter_mentioned_in_change(
             &replaced_keys::list_for_page(node, page),

@@ -144,14 +144,7 @@ impl ReadingMember<'_> {
         }
 
         for operation in &group.operations {
-            let Some(record) = records.proposal(operation)? else { return Ok(true) };
-
-            // A citation is only its voter's claim.
-            let is_update = record.request.is_some_and(|citation| {
-                citation.from_owner == Some(true)
-                    && find_name_owner(page, &record.statement) == Some(citation.requester)
-            });
-            if !is_update {
+            if records.proposal(operation)?.is_none_or(|record| is_notable(page, &record)) {
                 return Ok(true);
             }
         }
