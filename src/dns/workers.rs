@@ -248,7 +248,7 @@ impl UdpWorker {
     ) -> bool {
         let mut set = waiter.with(&mut sources.iter().map(|source| &*source.outbox.socket));
         let mut batch_size = BUFFERS_PER_DATAGRAM;
-        let mut singles_in_row: usize = 0;
+        let mut singles_in_row = 0;
         while set.wait() {
             for (n, source) in sources.iter().enumerate() {
                 if !set.is_ready(n) {
@@ -256,9 +256,8 @@ impl UdpWorker {
                 }
                 for _ in 0..BATCHES_PER_SOCKET_MAX {
                     // Queries that come one by one are cheaper to receive so. Some batches in between notice when that changes.
-                    let expects_one = source.has_one_address
-                        && singles_in_row >= SINGLES_BEFORE_SWITCH
-                        && !singles_in_row.is_multiple_of(SINGLES_CYCLE);
+                    let expects_one =
+                        source.has_one_address && singles_in_row >= SINGLES_BEFORE_SWITCH;
                     let size = if expects_one { 1 } else { batch_size };
                     let Ok(received) =
                         self.receive_and_answer_batch(&source.outbox, size, buffers, alive)
@@ -269,7 +268,8 @@ impl UdpWorker {
                         return true;
                     }
 
-                    singles_in_row = if received == 1 { singles_in_row.wrapping_add(1) } else { 0 };
+                    singles_in_row =
+                        if received == 1 { (singles_in_row + 1) % SINGLES_CYCLE } else { 0 };
                     let is_drained = received < batch_size;
                     batch_size = (received * BUFFERS_PER_DATAGRAM)
                         .clamp(BUFFERS_PER_DATAGRAM, DNS_UDP_BATCH);
@@ -461,11 +461,10 @@ const BUSY_SOCKET_DATAGRAMS: usize = 16;
 /// and a single query touches little memory).
 const BUFFERS_PER_DATAGRAM: usize = 4;
 
-/// Batches of one datagram in a row after which datagrams are received one by one (choice: under load, short runs of single
-/// ones are common, and answering them singly makes the clients send singly too).
-const SINGLES_BEFORE_SWITCH: usize = 64;
-/// Single datagrams after which a batch is tried again (choice: a burst is noticed within a twentieth of a millisecond).
-const SINGLES_CYCLE: usize = 8;
+/// Batches of one datagram in a row after which datagrams are received one by one (choice: a single one may be the rest of a burst).
+const SINGLES_BEFORE_SWITCH: usize = 2;
+/// Single datagrams after which batches are tried again (choice: a burst is noticed within a tenth of a millisecond).
+const SINGLES_CYCLE: usize = 16;
 
 /// The pause before a retry when the system is short of buffers or descriptors.
 const RETRY_PAUSE: Duration = Duration::from_millis(1);
