@@ -63,7 +63,7 @@ impl ProposeOptions {
     }
 }
 
-/// Refuses a reason or a message that leaves no room for its marks. Call it before anything is signed.
+/// Refuses a reason or a message that is too long to carry its marks. Call it before anything is signed.
 pub(crate) fn check_words(typed: &str) -> Result<()> {
     words::check_length(typed).map_err(ClientError::refused)
 }

@@ -517,7 +517,7 @@ impl<'a> ChangeDescriber<'a> {
             self.find_cited_requests(&cited_operations(ballot), &[statement], ChangeTense::Done);
         let change =
             self.build_change(statement.id(), statement.author(), ChangeTense::Done, content);
-        // A vote is its voter's act, whoever has asked for the change.
+        // A vote names its voter, even if someone else has requested the change.
         Some(ChangeDetails { requests: CitedRequests { requesters: None, ..requests }, ..change })
     }
 

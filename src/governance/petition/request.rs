@@ -71,7 +71,7 @@ impl RequestKey {
 /// with its own part and edit.
 ///
 /// # Errors
-/// If a petition is too large, or the message leaves no room for the marks.
+/// If a petition is too large, or the message is too long to carry the marks.
 pub fn sign_petitions(
     page: &Id,
     key: &SecretKey,
